@@ -36,13 +36,14 @@ inline bool has_programs(std::initializer_list<const char*> programs) {
     return true;
 }
 
-/// Makes a certificate for 127.0.0.1 that is its own authority.
-inline adapt::http_security self_signed(const std::filesystem::path& stem) {
+/// Makes a certificate that is its own authority.
+inline adapt::http_security self_signed(const std::filesystem::path& stem,
+                                        const std::string& subject = "IP:127.0.0.1") {
     const std::string certificate = stem.string() + ".pem";
     const std::string key = stem.string() + ".key";
     child_process({"openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
                    "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2", "-subj",
-                   "/CN=" + stem.filename().string(), "-addext", "subjectAltName=IP:127.0.0.1",
+                   "/CN=" + stem.filename().string(), "-addext", "subjectAltName=" + subject,
                    "-keyout", key, "-out", certificate})
         .wait();
     return {.authorities = certificate, .certificate = certificate, .key = key};

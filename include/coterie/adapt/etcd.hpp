@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coterie/adapt/etcd_protocol.hpp>
 #include <coterie/adapt/http_threads.hpp>
@@ -47,7 +48,7 @@ struct etcd_options {
 ///
 /// It has a thread, and another one with a connection for each request in flight and each stream of watches. With the
 /// default limits that is at most 34 threads and 33 connections, for any number of watches, and usually three. Unused
-/// connections are kept, at most 33.
+/// connections are kept, at most 33. Host names add one thread, and one for each lookup in flight.
 template <http_transport Transport>
 class basic_etcd_link final : public store_link {
 public:
@@ -60,11 +61,18 @@ public:
     }
 
     /// See `store_link`.
+    void know(const std::vector<std::string>& servers) override { servers_ = servers; }
     void open(callback<void(message&&)> on_answer) override;
     void send(const std::string& server, message&& question) override {
         protocol_->post([server, q = std::move(question)](etcd_protocol& p, steady_time now,
                                                           output& out) mutable {
             p.ask(server, std::move(q), now, out);
+        });
+    }
+    void fail_over(const std::string& server) override {
+        protocol_->post([this, server](etcd_protocol& p, steady_time now, output& out) {
+            http_->fail_over(server);
+            p.fail_over(server, now, out);
         });
     }
 
@@ -85,6 +93,7 @@ private:
     }
 
     etcd_options options_;
+    std::vector<std::string> servers_;
     callback<void(message&&)> on_answer_;
     std::unique_ptr<http_threads<Transport>> http_;
     std::optional<protocol_thread<etcd_protocol>> protocol_;
@@ -105,6 +114,7 @@ void basic_etcd_link<Transport>::open(callback<void(message&&)> on_answer) {
     http_ = std::make_unique<http_threads<Transport>>(
         options_.security, http_limits{.max_threads = most},
         [this](http_message&& m) { receive(std::move(m)); });
+    for (const std::string& server : servers_) http_->prefetch(server);
     protocol_.emplace(
         etcd_protocol(options_.protocol),
         [this](const std::string& to, http_message&& m) { http_->send(to, std::move(m)); },

@@ -3,22 +3,32 @@
 
 // Sends HTTP requests on threads, so that the caller does not wait. Each request under way has a thread and a
 // connection.
+//
+// A request goes to the first address of its server's name that accepts a connection. Only the caller has a deadline,
+// so it calls `fail_over` to leave an address that does not respond.
 
-#include <algorithm>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/etcd/http_address.hpp>
+#include <coterie/adapt/detail/etcd/http_pool.hpp>
+#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/posix/name_lookup.hpp>
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
@@ -31,6 +41,8 @@ struct http_limits {
     std::size_t max_answer_bytes = std::size_t{16} << 20;  ///< bytes of an answer, and of a line
     /// Unread lines of all streams; then the streams wait for `line_is_read`.
     std::size_t max_unread_lines = 4;
+    /// A connection is not reused this long after its last response, since a balancer may have dropped it.
+    std::chrono::nanoseconds max_idle_time = std::chrono::seconds(30);
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -51,7 +63,17 @@ public:
     /// Makes it with a handler: `on_message(message)` is called by these threads.
     http_threads(http_security security, const http_limits& limits,
                  callback<void(http_message&&)> on_message)
-        : security_(std::move(security)), limits_(limits), on_message_(std::move(on_message)) {
+        : http_threads(std::move(security), limits, std::move(on_message), detail::look_up_name) {}
+    /// Makes it with another source of addresses than the system: `look_up("host:port")` returns each "ip:port", with
+    /// the same port. Requires: `look_up` may run on many threads, also after the end of this object.
+    http_threads(http_security security, const http_limits& limits,
+                 callback<void(http_message&&)> on_message,
+                 std::function<std::vector<std::string>(const std::string&)> look_up)
+        : security_(std::move(security)),
+          limits_(limits),
+          on_message_(std::move(on_message)),
+          idle_(limits.max_threads, limits.max_idle_time),
+          resolver_(std::move(look_up)) {
         COTERIE_DETAIL_REQUIRE_VALID(limits);
     }
     http_threads(const http_threads&) = delete;
@@ -61,6 +83,10 @@ public:
 
     /// Begins a request, or ends one: `post`, `stream`, `close`. Never waits.
     void send(const std::string& server, http_message&& m);
+    /// Resolves the name of a server ahead of its first request, when DNS may be down. Never waits.
+    void prefetch(const std::string& server) { resolver_.known(name_of(server)); }
+    /// Sends further requests for a server on new connections, to the next address of its name. Never waits.
+    void fail_over(const std::string& server);
     /// Tells the streams that one line was read.
     void line_is_read() {
         {
@@ -71,6 +97,9 @@ public:
     }
 
 private:
+    using addresses = detail::name_resolver::addresses;
+    using held_lock = std::unique_lock<std::mutex>;
+
     struct job {
         std::string server;
         http_message request;
@@ -79,14 +108,21 @@ private:
     struct work {
         Transport* connection = nullptr;
         bool is_closed = false;
-    };
-    struct idle_connection {
-        std::string server;
-        std::unique_ptr<Transport> connection;
+        std::optional<addresses> resolved;
     };
 
+    static constexpr bool takes_ip_address =
+        requires(Transport& t, const std::string& ip) { t.use_ip_address(ip); };
+
+    /// Returns the name to resolve. It is empty if the server is left to the transport.
+    [[nodiscard]] static std::string name_of(const std::string& server) {
+        return takes_ip_address ? detail::http_address::parse(server).name() : "";
+    }
     void run();
-    [[nodiscard]] std::unique_ptr<Transport> find_idle(const std::string& server);
+    [[nodiscard]] addresses resolve(const std::string& name, std::uint64_t number, held_lock& lock);
+    [[nodiscard]] http_message try_addresses(const job& j, held_lock& lock);
+    [[nodiscard]] http_message try_address(const job& j, const std::string& address,
+                                           held_lock& lock);
     [[nodiscard]] bool has_ended(std::uint64_t number) { return stops_ || work_[number].is_closed; }
     void end(std::uint64_t number) {
         const auto at = work_.find(number);
@@ -94,6 +130,7 @@ private:
         at->second.is_closed = true;
         if (at->second.connection != nullptr) at->second.connection->stop();
         room_.notify_all();
+        resolved_.notify_all();
     }
     http_kind carry_out(Transport& connection, const http_message& request, std::string& text);
     http_kind read_lines(Transport& connection, const http_message& request);
@@ -106,13 +143,17 @@ private:
     std::condition_variable wake_;
     std::condition_variable room_;   // for lines
     std::condition_variable ended_;  // of a request
+    std::condition_variable resolved_;
     std::deque<job> jobs_;
     std::map<std::uint64_t, work> work_;
-    std::vector<idle_connection> idle_;
+    detail::http_pool<Transport> idle_;
+    // The last request for each name began at this address.
+    std::map<std::string, std::string> in_use_;
     std::vector<std::thread> threads_;
     std::size_t waiting_threads_ = 0;
     std::size_t unread_lines_ = 0;
     bool stops_ = false;
+    detail::name_resolver resolver_;  // It ends first, since it calls back.
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -146,6 +187,17 @@ void http_threads<Transport>::send(const std::string& server, http_message&& m) 
 }
 
 template <http_transport Transport>
+void http_threads<Transport>::fail_over(const std::string& server) {
+    const std::lock_guard lock(mutex_);
+    idle_.close(server);
+    if (const auto used = in_use_.extract(name_of(server)))
+        resolver_.demote(used.key(), used.mapped());
+    // A request that was closed just before it connected would wait for a hung server for ever.
+    for (const auto& [number, w] : work_)
+        if (w.is_closed) end(number);
+}
+
+template <http_transport Transport>
 void http_threads<Transport>::run() {
     std::unique_lock lock(mutex_);
     for (;;) {
@@ -153,47 +205,91 @@ void http_threads<Transport>::run() {
         wake_.wait(lock, [this] { return stops_ || !jobs_.empty(); });
         --waiting_threads_;
         if (stops_) return;
-        job j = std::move(jobs_.front());
+        const job j = std::move(jobs_.front());
         jobs_.pop_front();
         const std::uint64_t number = j.request.number;
         work_[number] = {};
-        std::unique_ptr<Transport> connection = find_idle(j.server);
-        if (connection == nullptr) {
-            lock.unlock();
-            connection = std::make_unique<Transport>(j.server, security_);
-            lock.lock();
-        }
-        http_message result{.what = http_kind::lost, .number = number};
-        if (!has_ended(number)) {
-            work_[number].connection = connection.get();
-            lock.unlock();
-            result.what = j.request.what == http_kind::stream
-                              ? read_lines(*connection, j.request)
-                              : carry_out(*connection, j.request, result.text);
-            if constexpr (requires { connection->explain(result); }) connection->explain(result);
-            lock.lock();
-        }
+        http_message result = try_addresses(j, lock);
         const bool has_no_listener = has_ended(number);
         work_.erase(number);
         ended_.notify_one();
-        if (!has_no_listener && result.what == http_kind::answer &&
-            j.request.what == http_kind::post)
-            idle_.push_back({std::move(j.server), std::move(connection)});
-        if (idle_.size() > limits_.max_threads) idle_.erase(idle_.begin());
         lock.unlock();
-        connection.reset();
         if (!has_no_listener) on_message_(std::move(result));
         lock.lock();
     }
 }
 
+/// DNS must not delay requests to an address that works. After a failover the name may have moved, so a request waits.
 template <http_transport Transport>
-std::unique_ptr<Transport> http_threads<Transport>::find_idle(const std::string& server) {
-    const auto at = std::ranges::find(idle_, server, &idle_connection::server);
-    if (at == idle_.end()) return nullptr;
-    std::unique_ptr<Transport> found = std::move(at->connection);
-    idle_.erase(at);
-    return found;
+auto http_threads<Transport>::resolve(const std::string& name, std::uint64_t number,
+                                      held_lock& lock) -> addresses {
+    if (addresses known = resolver_.known(name); !known.empty() && in_use_.contains(name))
+        return known;
+    lock.unlock();
+    resolver_.resolve(name, [this, number](const addresses& found) {
+        const std::lock_guard guard(mutex_);
+        if (const auto at = work_.find(number); at != work_.end()) at->second.resolved = found;
+        resolved_.notify_all();
+    });
+    lock.lock();
+    resolved_.wait(lock, [&] { return has_ended(number) || work_[number].resolved.has_value(); });
+    return work_[number].resolved.value_or(addresses());
+}
+
+/// A request moves on to the next address only if nothing of it was sent.
+template <http_transport Transport>
+http_message http_threads<Transport>::try_addresses(const job& j, held_lock& lock) {
+    const std::string name = name_of(j.server);
+    if (name.empty() || detail::is_ip_address(name)) return try_address(j, "", lock);
+    const std::uint64_t number = j.request.number;
+    const addresses all = resolve(name, number, lock);
+    if (!all.empty()) in_use_[name] = all.front();
+    http_message failure{
+        .what = http_kind::unreachable, .number = number, .reason = "the name cannot be resolved"};
+    for (const std::string& address : all) {
+        http_message result = try_address(j, address, lock);
+        if (result.what != http_kind::unreachable || has_ended(number)) return result;
+        resolver_.demote(name, address);
+        // A closed port at one address must not hide a refused certificate at another.
+        if (!failure.is_misconfigured) failure = std::move(result);
+    }
+    return failure;
+}
+
+template <http_transport Transport>
+http_message http_threads<Transport>::try_address(const job& j, const std::string& address,
+                                                  held_lock& lock) {
+    const std::uint64_t number = j.request.number;
+    const bool is_stream = j.request.what == http_kind::stream;
+    std::unique_ptr<Transport> connection = idle_.take(j.server, address, boottime_clock::now());
+    if (connection == nullptr) {
+        lock.unlock();
+        connection = std::make_unique<Transport>(j.server, security_);
+        if constexpr (takes_ip_address) {
+            if (const auto parts = detail::split_address(address))
+                connection->use_ip_address(parts->host);
+        }
+        lock.lock();
+    }
+    http_message result{.what = http_kind::lost, .number = number};
+    if (has_ended(number)) return result;
+    work_[number].connection = connection.get();
+    lock.unlock();
+    result.what = is_stream ? read_lines(*connection, j.request)
+                            : carry_out(*connection, j.request, result.text);
+    if constexpr (requires { connection->explain(result); }) connection->explain(result);
+    lock.lock();
+    work_[number].connection = nullptr;
+    if (!is_stream && result.what == http_kind::answer && !has_ended(number)) {
+        idle_.put(j.server, address, std::move(connection), boottime_clock::now());
+        return result;
+    }
+    // A balancer drops its connections together, and each of them would cost another timeout.
+    if (!is_stream && result.what == http_kind::lost) idle_.close(j.server);
+    lock.unlock();
+    connection.reset();
+    lock.lock();
+    return result;
 }
 
 template <http_transport Transport>

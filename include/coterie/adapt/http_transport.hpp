@@ -72,6 +72,9 @@ struct http_security {
 /// `answer`, `unreachable` or `lost`. Another thread may call `stop()`, also several times: then a waiting `post`
 /// returns soon. A transport may also have `explain(result)`, which adds `reason`, `status` and `is_misconfigured` to
 /// the result of its last `post`. See adapt/httplib_transport.hpp.
+///
+/// If a transport has `use_ip_address(ip)`, the library resolves the server's name and calls that before the first
+/// `post`. The transport then connects to `ip`, but keeps the name for the Host header, SNI and the certificate's check.
 template <class T>
 concept http_transport =
     std::constructible_from<T, const std::string&, const http_security&> &&

@@ -10,7 +10,6 @@
 #include <sys/socket.h>
 
 #include <atomic>
-#include <charconv>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -18,10 +17,11 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
+#include <coterie/adapt/detail/etcd/http_address.hpp>
 #include <coterie/adapt/detail/etcd/httplib_client.hpp>
+#include <coterie/adapt/detail/etcd/tcp_keepalive.hpp>
 #include <coterie/adapt/detail/etcd/tls_errors.hpp>
 #include <coterie/adapt/detail/posix/broken_pipe.hpp>
 #include <coterie/adapt/detail/posix/descriptor.hpp>
@@ -30,50 +30,11 @@
 
 namespace coterie::inline v0::adapt {
 
-namespace detail {
-
-/// Where a server is: https://[::1]:2379.
-struct http_address {
-    bool is_secure = false;
-    std::string host{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
-    int port = 0;
-
-    /// Returns: without a host where the text is none.
-    static http_address parse(std::string_view text) {
-        http_address a;
-        if (text.starts_with("https://")) {
-            a.is_secure = true;
-            text.remove_prefix(8);
-        } else if (text.starts_with("http://")) {
-            text.remove_prefix(7);
-        }
-        while (text.ends_with('/')) text.remove_suffix(1);
-        a.port = a.is_secure ? 443 : 80;
-        std::string_view host = text;
-        const std::size_t colon = text.rfind(':');
-        if (colon != text.npos && !text.ends_with(']')) {
-            host = text.substr(0, colon);
-            const std::string_view port = text.substr(colon + 1);
-            std::uint16_t number = 0;
-            const auto [end, error] =
-                std::from_chars(port.data(), port.data() + port.size(), number);
-            if (error != std::errc{} || end != port.data() + port.size() || number == 0) return {};
-            a.port = number;
-        }
-        if (host.contains('/')) return {};
-        if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-        a.host = host;
-        return a;
-    }
-};
-
-}  // namespace detail
-
 /// A connection to one HTTP server, by cpp-httplib.
 ///
 /// An invalid address is `unreachable` and misconfigured. So are TLS files that cannot be read, a certificate that one
-/// side refuses, a server of another protocol, and https:// if the library was built without OpenSSL. `stop` cannot
-/// end the search for a host's name: it takes as long as the system's resolver does.
+/// side refuses, a server of another protocol, and https:// if the library was built without OpenSSL. Without
+/// `use_ip_address`, `post` asks the system's resolver, and `stop` cannot end that lookup.
 class httplib_transport {
 public:
     /// Names the server. The default port is 80, or 443 with https://.
@@ -88,6 +49,10 @@ public:
     /// See `http_transport`.
     http_kind post(const http_message& request, callback<bool(std::string_view)>& take);
     void stop();
+    void use_ip_address(const std::string& ip) {
+        ip_ = ip;
+        if (client_ != nullptr) client_->set_hostname_addr_map({{at_.host, ip_}});
+    }
     void explain(http_message& result) const {
         result.reason = last_.reason;
         result.status = last_.status;
@@ -113,6 +78,7 @@ private:
     [[nodiscard]] bool wants_other_scheme();
 
     detail::http_address at_;
+    std::string ip_;  // If it is empty, the library resolves the host.
     std::string authorities_;
     std::unique_ptr<httplib::ClientImpl> client_;
     const detail::httplib_findings* findings_ = nullptr;  // of client_, if it has any
@@ -164,6 +130,7 @@ inline httplib_transport::httplib_transport(const std::string& server,
 
 template <class Client>
 void httplib_transport::prepare(Client& client) {
+    client.set_hostname_addr_map({{at_.host, ip_}});
     client.set_keep_alive(true);
     client.set_tcp_nodelay(true);
     client.set_connection_timeout(std::chrono::seconds(2));
@@ -173,6 +140,7 @@ void httplib_transport::prepare(Client& client) {
         // Some versions of the library set the flag later, or not at all.
         ::fcntl(socket, F_SETFD, FD_CLOEXEC);
         detail::never_signal_broken_pipe(socket);
+        detail::enable_tcp_keepalive(socket);
         know(socket);
     });
 }
