@@ -29,8 +29,7 @@ public:
     using data = std::optional<std::string>;
 
     explicit zookeeper_nodes(const zookeeper_servers& servers, const std::string& login = {}) {
-        REQUIRE(session_->open({.hosts = servers.names(), .size = servers.size(), .chroot = {}},
-                               login, std::chrono::minutes(1)));
+        REQUIRE(session_->open(servers.names(), "", login, std::chrono::minutes(1)));
     }
     zookeeper_nodes(const zookeeper_nodes&) = delete;
     zookeeper_nodes& operator=(const zookeeper_nodes&) = delete;

@@ -11,14 +11,18 @@
 #include <cstdint>
 #include <expected>
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <coterie/adapt/coordinator.hpp>
+#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/zookeeper/addresses.hpp>
 #include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/adapt/zookeeper.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
@@ -102,6 +106,26 @@ TEST_CASE("A connection string of ZooKeeper has hosts and one chroot") {
     }
 }
 
+TEST_CASE("libzookeeper gets all known addresses, without waiting for a slow name",
+          "[concurrent]") {
+    using strings = std::vector<std::string>;
+    std::promise<void> release;
+    adapt::detail::name_resolver resolver(
+        [slow = release.get_future().share()](const std::string& name) {
+            if (name != "slow:1") return strings{"127.0.0.2:2", "[::1]:2"};
+            slow.wait();
+            return strings{"127.0.0.1:1"};
+        });
+    const strings names = adapt::detail::parse_zookeeper_ensemble("slow:1,fast:2,::1:3")->names;
+    const auto known = [&] { return adapt::detail::known_addresses(names, resolver); };
+    while (known().size < 3) std::this_thread::yield();
+    CHECK(known().hosts == "127.0.0.2:2,::1:2,::1:3");
+    CHECK_FALSE(known().is_complete);
+    release.set_value();
+    while (!known().is_complete) std::this_thread::yield();
+    CHECK(known().hosts == "127.0.0.1:1,127.0.0.2:2,::1:2,::1:3");
+}
+
 TEST_CASE("A link says why it reaches no ZooKeeper", "[concurrent]") {
     check_fails(client_of("127.0.0.1").lock("a"), store_errc::misconfigured, "host:port");
     check_fails(client_of("").read({.key = "a"}), store_errc::misconfigured, "host:port");
@@ -155,7 +179,7 @@ TEST_CASE("Users share a ZooKeeper, and each refusal has its reason", "[concurre
         INFO("the first user shuts out nobody, and keeps its keys to itself");
         auto alice = client_of(at, "alice:secret");
         auto bob = client_of(at, "bob:secret");
-        auto anybody = client_of(at);
+        auto anybody = client_of("localhost" + at.substr(at.find(':')));
         check_works(alice, "alice/k");
         check_works(bob, "bob/k");
         check_works(anybody, "open/k");

@@ -39,7 +39,7 @@ namespace coterie::inline v0::adapt {
 /// `invalid`.
 ///
 /// Thread safety: any number of threads. It has one thread of its own, and libzookeeper has two. A session
-/// is closed on a further thread.
+/// is closed on a further thread. Host names add one thread, and one for each lookup in flight.
 class zookeeper_link final : public store_link {
 public:
     explicit zookeeper_link(zookeeper_options options = {});

@@ -22,7 +22,6 @@
 
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/zookeeper/descriptors.hpp>
-#include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
@@ -128,9 +127,17 @@ public:
     zookeeper_connection& operator=(const zookeeper_connection&) = delete;
     ~zookeeper_connection() { close(); }
 
-    /// Begins to connect. Returns: false if no name can be resolved.
-    bool open(const zookeeper_ensemble& servers, const std::string& login,
+    /// Begins to connect to one of "ip:port,ip:port". Returns: false if libzookeeper refuses.
+    bool open(const std::string& hosts, const std::string& chroot, const std::string& login,
               std::chrono::milliseconds timeout);
+    [[nodiscard]] bool is_open() const noexcept { return handle_ != nullptr; }
+    /// Replaces the addresses. Requires: the session is not connected, since libzookeeper may close the socket without
+    /// an event, and without failing the requests in flight.
+    void set_servers(const std::string& hosts) {
+        zoo_set_servers(handle_, hosts.c_str());
+        // The library's thread would go on waiting for the closed socket. Any request wakes it.
+        sync([](answer&&) {});
+    }
     /// Ends the session, which takes a few seconds if the server hangs. Another thread may call it, as the last call.
     void close() {
         if (handle_ != nullptr) zookeeper_close(std::exchange(handle_, nullptr));
@@ -288,16 +295,17 @@ private:
     std::uint64_t next_ = 1;
 };
 
-inline bool zookeeper_connection::open(const zookeeper_ensemble& servers, const std::string& login,
+inline bool zookeeper_connection::open(const std::string& hosts, const std::string& chroot,
+                                       const std::string& login,
                                        std::chrono::milliseconds timeout) {
     constexpr std::chrono::milliseconds shortest(1);
     constexpr std::chrono::milliseconds longest(std::numeric_limits<int>::max());
-    chroot_ = servers.chroot;
-    handle_ = zookeeper_init2(servers.hosts.c_str(), &watched,
+    chroot_ = chroot;
+    handle_ = zookeeper_init2(hosts.c_str(), &watched,
                               static_cast<int>(std::clamp(timeout, shortest, longest).count()),
                               nullptr, this, ZOO_NO_LOG_CLIENTENV, [](const char*) {});
     if (handle_ == nullptr) return false;
-    // By default each request waits until all names are resolved again. Since 3.7 that can be left to reconnects.
+    // By default each request passes all addresses to getaddrinfo again. Since 3.7 that can be left to reconnects.
     [](auto* handle) {
         if constexpr (requires { zoo_set_servers_resolution_delay(handle, -1); })
             zoo_set_servers_resolution_delay(handle, -1);

@@ -9,6 +9,7 @@
 #include <expected>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <coterie/adapt/detail/address_text.hpp>
 
@@ -16,9 +17,9 @@ namespace coterie::inline v0::adapt::detail {
 
 /// The parts of a connection string.
 struct zookeeper_ensemble {
-    std::string hosts;     ///< "host:port,host:port", as libzookeeper takes them
-    std::size_t size = 0;  ///< the number of hosts
-    std::string chroot;    ///< empty, or a path
+    std::string hosts;               ///< "host:port,host:port", for messages
+    std::vector<std::string> names;  ///< each "host:port", as the resolver takes them
+    std::string chroot;              ///< empty, or a path
 };
 
 /// Returns whether a text that begins with a slash is a path that ZooKeeper allows.
@@ -50,14 +51,15 @@ struct zookeeper_ensemble {
         if (!parts && colon != address.npos && colon != 0)
             parts = split_address(std::string("[").append(address).insert(colon + 1, "]"));
         if (!parts || parts->port == 0) return malformed("the server", entry, "host:port");
-        found.hosts.append(found.size++ == 0 ? "" : ",").append(parts->host);
+        found.hosts.append(found.names.empty() ? "" : ",").append(parts->host);
         found.hosts.append(":").append(std::to_string(parts->port));
+        found.names.push_back(join_address(parts->host, parts->port));
         const std::string_view chroot = entry.substr(address.size());
         if (!found.chroot.empty() && chroot != found.chroot)
             return malformed("the servers", text, "one chroot, after the last server or each");
         found.chroot = chroot;
     }
-    if (found.size == 0) return malformed("the servers", text, "host:port,host:port");
+    if (found.names.empty()) return malformed("the servers", text, "host:port,host:port");
     if (found.chroot == "/") found.chroot.clear();
     if (!is_zookeeper_path(found.chroot))
         return malformed("the chroot", found.chroot, "a path such as /apps/mail");

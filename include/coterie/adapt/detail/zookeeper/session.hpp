@@ -21,6 +21,8 @@
 #include <vector>
 
 #include <coterie/adapt/boottime_clock.hpp>
+#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/zookeeper/addresses.hpp>
 #include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/adapt/detail/zookeeper/names.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
@@ -52,7 +54,7 @@ public:
     zookeeper_session(zookeeper_options options, user u)
         : options_(std::move(options)), user_(std::move(u)) {}
 
-    /// Sets the servers, if the options name none. Requires: no request has come yet.
+    /// Sets the servers, if the options name none, and begins to resolve them. Requires: no request has come yet.
     void know(const std::vector<std::string>& servers);
     /// Returns whether the request is for the user. If not, the session responds to it.
     [[nodiscard]] bool admit(const message& m, steady_time now);
@@ -92,6 +94,11 @@ private:
     static constexpr steady_time never = steady_time::max();
     // libzookeeper gives up the server of a session without a lease after this time.
     static constexpr nanoseconds reader_ttl = std::chrono::seconds(4);
+    // A new session waits this long for all names, so that clients spread over all servers.
+    static constexpr nanoseconds names_patience = std::chrono::milliseconds(50);
+    // A session looks at the resolver's cache this often: before it has an address, and while it has no server.
+    static constexpr nanoseconds first_address_interval = std::chrono::milliseconds(5);
+    static constexpr nanoseconds address_interval = std::chrono::milliseconds(250);
 
     /// A grant or a renewal without a response.
     struct renewal {
@@ -108,6 +115,9 @@ private:
     struct state {
         std::shared_ptr<zookeeper_connection> connection;
         std::uint64_t id = 0;
+        zookeeper_addresses addresses;     // libzookeeper has these.
+        steady_time addresses_at = never;  // They are compared with those of the resolver then.
+        steady_time names_until;
         std::uint64_t asked_lease = 0;
         nanoseconds asked_timeout{};
         nanoseconds timeout{};
@@ -131,6 +141,7 @@ private:
     };
 
     [[nodiscard]] reply begin(std::uint64_t lease, nanoseconds ttl, steady_time now);
+    void update_addresses(steady_time now);
     void reset(const reply& why);
     void fail(const reply& why);
     void end(const reply& why, steady_time close_at = steady_time::min());
@@ -154,6 +165,7 @@ private:
     zookeeper_options options_;
     user user_;
     zookeeper_ensemble ensemble_;
+    name_resolver resolver_;
     state s_;
     std::map<std::uint64_t, renewal> renewals_;
     // These two outlast a session, since a client asks for a new one every few seconds until it has one.
@@ -167,9 +179,12 @@ private:
 // --- details: beginning and end --------------------------------------------------------------------
 
 inline void zookeeper_session::know(const std::vector<std::string>& servers) {
-    if (!options_.servers.empty()) return;
-    for (const std::string& s : servers)
-        options_.servers += (options_.servers.empty() ? "" : ",") + s;
+    if (options_.servers.empty()) {
+        for (const std::string& s : servers)
+            options_.servers += (options_.servers.empty() ? "" : ",") + s;
+    }
+    if (const auto parsed = parse_zookeeper_ensemble(options_.servers))
+        known_addresses(parsed->names, resolver_);
 }
 
 inline auto zookeeper_session::begin(std::uint64_t lease, nanoseconds ttl, steady_time now)
@@ -179,20 +194,35 @@ inline auto zookeeper_session::begin(std::uint64_t lease, nanoseconds ttl, stead
     ensemble_ = *std::move(parsed);
     // The holders of the last lease may still be stopping, so it keeps its locks for the time that it was given.
     end(unavailable("a new session begins"), s_.is_granted ? s_.lease_until : now);
-    auto opened = std::make_shared<zookeeper_connection>(
+    s_.connection = std::make_shared<zookeeper_connection>(
         [this](job&& f) { user_.run(std::move(f)); }, [this](zookeeper_event&& e) { take(e); });
-    const nanoseconds timeout = ttl + std::min(ttl / 2, nanoseconds::max() - ttl);
-    if (!opened->open(ensemble_, options_.login,
-                      std::chrono::duration_cast<std::chrono::milliseconds>(timeout)))
-        return unavailable("no name can be resolved, or no file can be opened");
-    s_.connection = std::move(opened);
+    s_.addresses_at = now;
+    s_.names_until = saturating_add(now, names_patience);
     s_.asked_lease = lease;
-    s_.asked_timeout = timeout;
+    s_.asked_timeout = ttl + std::min(ttl / 2, nanoseconds::max() - ttl);
     s_.touched_at = now;
     if (lease != 0) s_.lease_until = saturating_add(saturating_add(now, ttl), options_.patience);
     if (connect_until_ == never || connect_until_ < now)
         connect_until_ = saturating_add(now, std::chrono::seconds(1));
     return {};
+}
+
+/// Opens the connection once there are addresses, and passes on later changes until a server has the session.
+inline void zookeeper_session::update_addresses(steady_time now) {
+    const zookeeper_addresses known = known_addresses(ensemble_.names, resolver_);
+    if (known.size == 0 || (!known.is_complete && now < s_.names_until)) {
+        s_.addresses_at = saturating_add(now, first_address_interval);
+        return;
+    }
+    s_.addresses_at = saturating_add(now, address_interval);
+    if (known.hosts == s_.addresses.hosts) return;
+    s_.addresses = known;
+    // The try at a new address must not be ended by the deadline of the old one.
+    connect_until_ = std::max(connect_until_, saturating_add(now, 2 * address_interval));
+    if (s_.connection->is_open()) return s_.connection->set_servers(known.hosts);
+    const auto timeout = std::chrono::duration_cast<std::chrono::milliseconds>(s_.asked_timeout);
+    if (!s_.connection->open(known.hosts, ensemble_.chroot, options_.login, timeout))
+        end(unavailable("no address can be used, or no file can be opened"));
 }
 
 inline void zookeeper_session::reset(const reply& why) {
@@ -263,12 +293,16 @@ inline void zookeeper_session::take(const zookeeper_event& e) {
         s_.id = e.session;
         s_.timeout = e.timeout;
         s_.expires_at = connect_until_ = never;
+        s_.addresses_at = never;
         failed_tries_ = 0;
     } else if (std::exchange(s_.is_connected, false)) {
         // A server that was restored from a backup refuses a client that has seen more, and never says that its
         // session is gone. If the backup has the session, the server may also take it back with another history.
         s_.expires_at = saturating_add(now, s_.timeout);
         connect_until_ = saturating_add(now, std::chrono::seconds(1));
+        // libzookeeper tries the next server now, while the names are looked up again.
+        known_addresses(ensemble_.names, resolver_);
+        s_.addresses_at = saturating_add(now, address_interval);
         reset(unavailable("the connection was lost"));
     }
 }
@@ -311,6 +345,7 @@ inline void zookeeper_session::tick(steady_time now) {
     // libzookeeper keeps a session alive though nobody renews its lease.
     if (now >= s_.lease_until) end(unavailable("the lease was not renewed in time"));
     if (now >= s_.expires_at) end(unavailable("no server has taken the session back in time"));
+    if (now >= s_.addresses_at) update_addresses(now);
     if (s_.connection && now >= leave_at()) leave_server(now);
     close_retired(now);
     if (s_.is_connected) prepare();
@@ -327,7 +362,7 @@ inline void zookeeper_session::tick(steady_time now) {
 }
 
 inline steady_time zookeeper_session::next_deadline() const {
-    steady_time next = std::min({s_.lease_until, s_.expires_at, leave_at()});
+    steady_time next = std::min({s_.lease_until, s_.expires_at, s_.addresses_at, leave_at()});
     for (const auto& [number, r] : renewals_)
         next = std::min(next, saturating_add(r.asked_at, options_.patience));
     for (const retired& old : retired_) next = std::min(next, old.close_at);
@@ -346,12 +381,16 @@ inline steady_time zookeeper_session::leave_at() const {
 }
 
 inline void zookeeper_session::leave_server(steady_time now) {
-    // libzookeeper skips every other address, so with an even number it never tries half of them. Names hide the
-    // number of addresses, so every second try assumes the opposite.
-    const bool is_accepted = s_.connection->leave_server((ensemble_.size + failed_tries_) % 2 == 0);
+    if (!s_.connection->is_open()) return end(unavailable("no name can be resolved"));
+    // libzookeeper skips every other address, so with an even number it never tries half of them. It may also have
+    // dropped the addresses of a family that this machine lacks, so every second try assumes the opposite.
+    const bool is_accepted =
+        s_.connection->leave_server((s_.addresses.size + failed_tries_) % 2 == 0);
     // Each try gets more time, or a slow server could never finish its handshake.
     if (!s_.is_connected) ++failed_tries_;
     connect_until_ = saturating_add(now, std::chrono::seconds(1 + std::min(failed_tries_, 3U)));
+    // libzookeeper closes the socket now without a lock, and new addresses could close it a second time.
+    if (!s_.is_connected) s_.addresses_at = saturating_add(now, address_interval);
     if (s_.id != 0) return;
     if (!is_accepted)
         fail(unavailable("the connection is refused, closed or timed out"));
