@@ -130,8 +130,14 @@ TEST_CASE("Requests outlast a failed lookup, and follow a name that moves") {
     while (*lookups == 0) std::this_thread::yield();
     std::string response = caller.ask("store:1");
     CHECK(response == "a new");
+    // A server that works causes no lookup, even when its addresses are no longer fresh.
+    std::this_thread::sleep_for(milliseconds(1100));
+    CHECK(caller.ask("store:1") == "a reused");
+    std::this_thread::sleep_for(milliseconds(50));
+    CHECK(*lookups == 1);
     while (response.starts_with("a ")) {
         std::this_thread::sleep_for(milliseconds(10));
+        caller.http.fail_over("store:1");
         response = caller.ask("store:1");
     }
     CHECK(response == "b new");

@@ -219,11 +219,11 @@ void http_threads<Transport>::run() {
     }
 }
 
-/// DNS must not delay requests to an address that works. After a failover the name may have moved, so a request waits.
+/// Requests to an address that works cause no lookup. After a failure the name may have moved, so a request waits.
 template <http_transport Transport>
 auto http_threads<Transport>::resolve(const std::string& name, std::uint64_t number,
                                       held_lock& lock) -> addresses {
-    if (addresses known = resolver_.known(name); !known.empty() && in_use_.contains(name))
+    if (addresses known = resolver_.cached(name); !known.empty() && in_use_.contains(name))
         return known;
     lock.unlock();
     resolver_.resolve(name, [this, number](const addresses& found) {
@@ -253,6 +253,7 @@ http_message http_threads<Transport>::try_addresses(const job& j, held_lock& loc
         // A closed port at one address must not hide a refused certificate at another.
         if (!failure.is_misconfigured) failure = std::move(result);
     }
+    in_use_.erase(name);
     return failure;
 }
 

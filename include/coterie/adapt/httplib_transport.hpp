@@ -119,7 +119,7 @@ inline httplib_transport::httplib_transport(const std::string& server,
         }
         std::string why = detail::take_tls_error().text;
         // Newer versions of the library drop this reason.
-        if (why == detail::tls_error().text) why = "an unreadable file, or a key mismatch";
+        if (why == detail::openssl_error().text) why = "an unreadable file, or a key mismatch";
         refuse("cannot use the certificate " + security.certificate + " with the key " +
                security.key + ": " + why);
 #else
@@ -178,7 +178,7 @@ inline http_kind httplib_transport::post(const http_message& request,
 inline http_kind httplib_transport::diagnose(const httplib::Result& result) {
     using httplib::Error;
     const Error error = result.error();
-    const detail::tls_error tls = detail::take_tls_error(detail::tls_code_of(result));
+    const detail::openssl_error tls = detail::take_tls_error(detail::tls_code_of(result));
     if (error == Error::Connection || error == Error::ConnectionTimeout)
         return fail(http_kind::unreachable, "cannot connect");
     if (error == Error::SSLLoadingCerts)

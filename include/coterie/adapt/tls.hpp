@@ -42,7 +42,7 @@ class openssl_context final : public tls_provider,
 public:
     explicit openssl_context(tls_options files) : files_(std::move(files)) {}
 
-    std::expected<void, adapt::tls_error> reload() override {
+    std::expected<void, tls_error> reload() override {
         const std::lock_guard lock(mutex_);
         return read_files();
     }
@@ -60,7 +60,7 @@ public:
         return std::make_unique<openssl_stream>(current, role, address);
     }
 
-    std::expected<void, adapt::tls_error> use_for_node(const std::string& name) override {
+    std::expected<void, tls_error> use_for_node(const std::string& name) override {
         const std::lock_guard lock(mutex_);
         auto checked = check_node(current_.get(), name);
         if (checked.has_value()) nodes_.insert(name);
@@ -77,7 +77,7 @@ private:
                 std::filesystem::last_write_time(files_.authorities, ignored)};
     }
 
-    std::expected<void, adapt::tls_error> read_files() {
+    std::expected<void, tls_error> read_files() {
         // The times are taken first, so that a change during the reading causes another one.
         const file_times times = write_times();
         auto context = read_tls_files(files_);
@@ -91,11 +91,11 @@ private:
         return {};
     }
 
-    std::expected<void, adapt::tls_error> check_node(const SSL_CTX* context,
-                                                     const std::string& name) const {
+    std::expected<void, tls_error> check_node(const SSL_CTX* context,
+                                              const std::string& name) const {
         const char* const why = find_node_mismatch(SSL_CTX_get0_certificate(context), name);
         if (why == nullptr) return {};
-        return std::unexpected(adapt::tls_error{
+        return std::unexpected(tls_error{
             tls_errc::bad_certificate, files_.certificate + " for the node " + name + ": " + why});
     }
 

@@ -65,6 +65,8 @@ public:
     void resolve(const std::string& name, found done);
     /// Returns the addresses that are known now, and looks the name up unless they are fresh.
     addresses known(const std::string& name);
+    /// Returns the addresses of a name that was looked up before, and leaves its refresh to the background.
+    [[nodiscard]] addresses cached(const std::string& name) const;
     /// Moves an address that has failed behind the other addresses of its name.
     void demote(const std::string& name, const std::string& address);
 
@@ -177,6 +179,12 @@ inline auto name_resolver::known(const std::string& name) -> addresses {
     const std::lock_guard lock(shared_->mutex);
     const entry* const e = use(name);
     return e == nullptr ? addresses() : e->in_order();
+}
+
+inline auto name_resolver::cached(const std::string& name) const -> addresses {
+    const std::lock_guard lock(shared_->mutex);
+    const auto at = shared_->entries.find(name);
+    return at == shared_->entries.end() ? addresses() : at->second.in_order();
 }
 
 inline void name_resolver::demote(const std::string& name, const std::string& address) {

@@ -20,7 +20,7 @@
 
 namespace coterie::inline v0::adapt::detail {
 
-struct tls_error {
+struct openssl_error {
     std::string text = "no reason given";
     bool is_refusal = false;  ///< the peer has sent an alert that another try would get again
 };
@@ -51,7 +51,7 @@ inline void clear_tls_errors() {
 }
 
 /// Returns the first error, which is the cause of the others, and empties the queue. `taken` has left it already.
-inline tls_error take_tls_error(unsigned long taken = 0) {
+inline openssl_error take_tls_error(unsigned long taken = 0) {
     const int alert = tls_alert;
     const unsigned long code = taken != 0 ? taken : ERR_get_error();
     clear_tls_errors();
@@ -60,7 +60,7 @@ inline tls_error take_tls_error(unsigned long taken = 0) {
     if (ERR_GET_LIB(code) == ERR_LIB_SYS)
         return {std::generic_category().message(ERR_GET_REASON(code)), is_refusal};
     if (const char* const text = ERR_reason_error_string(code)) return {text, is_refusal};
-    return is_refusal ? tls_error{SSL_alert_desc_string_long(alert), true} : tls_error{};
+    return is_refusal ? openssl_error{SSL_alert_desc_string_long(alert), true} : openssl_error{};
 }
 
 /// Returns why a certificate was not accepted. With a valid chain, it was made for another host.
@@ -79,7 +79,7 @@ std::string tls_verdict(const Client& client, const Result& failed) {
 #else
 
 inline void clear_tls_errors() {}
-inline tls_error take_tls_error(unsigned long /*taken*/ = 0) { return {}; }
+inline openssl_error take_tls_error(unsigned long /*taken*/ = 0) { return {}; }
 
 #endif
 

@@ -64,8 +64,8 @@ inline const char* find_node_mismatch(X509* certificate, std::string_view name) 
 }
 
 /// Returns the error for a file that OpenSSL has just refused, and empties OpenSSL's queue of errors.
-inline std::unexpected<adapt::tls_error> refuse_tls_file(tls_errc code, const std::string& path,
-                                                         std::string why) {
+inline std::unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& path,
+                                                  std::string why) {
     const unsigned long cause = ERR_get_error();
     ERR_clear_error();
     if (ERR_GET_LIB(cause) == ERR_LIB_SYS) {
@@ -73,12 +73,11 @@ inline std::unexpected<adapt::tls_error> refuse_tls_file(tls_errc code, const st
     } else if (const char* const reason = cause == 0 ? nullptr : ERR_reason_error_string(cause)) {
         why.append(" (").append(reason).append(")");
     }
-    return std::unexpected(adapt::tls_error{code, path + ": " + why});
+    return std::unexpected(tls_error{code, path + ": " + why});
 }
 
 /// Makes a context for both ends of connections.
-inline std::expected<std::shared_ptr<SSL_CTX>, adapt::tls_error> read_tls_files(
-    const tls_options& files) {
+inline std::expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_options& files) {
     using enum tls_errc;
     ERR_clear_error();
     std::shared_ptr<SSL_CTX> made(SSL_CTX_new(TLS_method()), SSL_CTX_free);

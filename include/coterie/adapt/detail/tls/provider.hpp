@@ -55,7 +55,7 @@ public:
     /// Begins a connection. `address` is the "host:port" that a client dials.
     virtual std::unique_ptr<tls_stream> begin(tls_role role, const std::string& address) = 0;
     /// Checks that the certificate is that of a node. Reloads then check the same.
-    virtual std::expected<void, adapt::tls_error> use_for_node(const std::string& name) = 0;
+    virtual std::expected<void, tls_error> use_for_node(const std::string& name) = 0;
 };
 
 /// Begins a TLS connection. Returns null without a context.
