@@ -142,7 +142,8 @@ class Containers(TrialTest):
     def status_needs_only_one_reachable_node(self, network):
         cluster = NamedCluster(network, "udp+tcp").start(names="a")
         cluster.start("--password", network.save("password", "not the operator's"), names="bc")
-        await_end(network, ("kv", "status", "--at", cluster.clients("a")), 0, "1 of 3 voters respond")
+        for line in "1 of 3 voters respond", "the cluster serves, though":
+            await_end(network, ("kv", "status", "--at", cluster.clients("a")), 0, line)
 
     def cluster_starts_while_dns_is_down(self, network):
         cluster = NamedCluster(network, "udp+tcp")

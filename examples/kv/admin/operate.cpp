@@ -116,6 +116,14 @@ CLI::App* add_command(CLI::App& app, const char* name, const examples::help_text
     return command;
 }
 
+int show_health(const cluster_address& cluster, const std::vector<node_view>& nodes) {
+    const auto serves = check_cluster(cluster, nodes);
+    if (!serves.has_value()) return fail("the cluster cannot serve: " + serves.error());
+    if (std::ranges::any_of(nodes, [](const node_view& n) { return !n.silence.empty(); }))
+        say("the cluster serves, though not all nodes respond to this command");
+    return 0;
+}
+
 int show_status(const cluster_address& cluster, bool watches) {
     for (;;) {
         const auto nodes = look_at(cluster);
@@ -124,10 +132,7 @@ int show_status(const cluster_address& cluster, bool watches) {
         if (watches && ::isatty(STDOUT_FILENO) != 0) fmt::print("\x1b[H\x1b[2J");
         fmt::print("{}", examples::for_terminal(text));
         std::fflush(stdout);
-        if (!watches) {
-            const auto serves = check_cluster(cluster, *nodes);
-            return serves.has_value() ? 0 : fail("the cluster cannot serve: " + serves.error());
-        }
+        if (!watches) return show_health(cluster, *nodes);
         std::this_thread::sleep_for(1s);
     }
 }
