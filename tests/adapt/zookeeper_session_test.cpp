@@ -3,11 +3,13 @@
 // What a link to ZooKeeper refuses and why, how users share a server, and what a program inherits from the link.
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <poll.h>  // IWYU pragma: keep
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <filesystem>
@@ -22,6 +24,7 @@
 
 #include <coterie/adapt/coordinator.hpp>
 #include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/detail/zookeeper/addresses.hpp>
 #include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/adapt/zookeeper.hpp>
@@ -245,4 +248,42 @@ TEST_CASE("A ZooKeeper that requires a login denies a client without one", "[con
     const test::zookeeper_servers servers(1, {.config = test::zookeeper_requires_login});
     check_fails(client_of(servers.names()).read({.key = "a"}), store_errc::denied, "login");
     check_fails(client_of(servers.names()).lock("a"), store_errc::denied, "login");
+}
+
+TEST_CASE("A session that leaves silent servers tries each one once in a round") {
+    const std::size_t count = GENERATE(2U, 3U, 4U);
+    std::vector<adapt::detail::descriptor> sockets;
+    std::vector<pollfd> servers;  // NOLINT(misc-include-cleaner): poll.h has it
+    std::string hosts;
+    for (std::size_t i = 0; i < count; ++i) {
+        const int server = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM, 0)).get();
+        sockaddr_in at{};
+        at.sin_family = AF_INET;
+        at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+        socklen_t size = sizeof at;
+        REQUIRE(::bind(server, reinterpret_cast<sockaddr*>(&at), size) == 0);
+        REQUIRE(::listen(server, 8) == 0);
+        REQUIRE(::getsockname(server, reinterpret_cast<sockaddr*>(&at), &size) == 0);
+        hosts += "127.0.0.1:" + std::to_string(ntohs(at.sin_port)) + ',';
+        servers.push_back({server, POLLIN, 0});  // NOLINT(misc-include-cleaner): poll.h has it
+    }
+    hosts.pop_back();
+    const auto session =
+        std::make_shared<adapt::detail::zookeeper_connection>([](auto&&) {}, [](auto&&) {});
+    REQUIRE(session->open(hosts, "", "", std::chrono::seconds(30)));
+
+    for (int round = 0; round < 2; ++round) {
+        std::set<int> tried;
+        for (std::size_t i = 0; i < count; ++i) {
+            // NOLINTNEXTLINE(misc-include-cleaner): poll.h has it
+            REQUIRE(::poll(servers.data(), servers.size(), 60'000) == 1);
+            for (const auto& server : servers) {
+                if (server.revents == 0) continue;
+                tried.insert(server.fd);
+                sockets.emplace_back(::accept(server.fd, nullptr, nullptr));
+            }
+            session->leave_server(count);
+        }
+        CHECK(tried.size() == count);
+    }
 }

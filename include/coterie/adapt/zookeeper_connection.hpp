@@ -142,9 +142,27 @@ public:
     void close() {
         if (handle_ != nullptr) zookeeper_close(std::exchange(handle_, nullptr));
     }
-    /// Moves the session to another server. Returns: whether this one had accepted the connection.
-    bool leave_server(bool skips_address) {
-        if (skips_address) zoo_cycle_next_server(handle_);
+    /// Returns the address that is connected or being tried. All handles share its buffer, so it is only a hint.
+    [[nodiscard]] std::string current_server() const { return zoo_get_current_server(handle_); }
+    /// Moves the session to the next of its `count` addresses. Returns: whether this one had accepted the connection.
+    ///
+    /// After a failure, libzookeeper advances by two from a cursor that need not be at the current address. With two
+    /// addresses it may so try the same one again. The cursor is therefore put just before the current address.
+    bool leave_server(std::size_t count) {
+        const std::string left = current_server();
+        const auto cycle_to_left = [&] {
+            std::size_t steps = 1;
+            // After a change of addresses, an extra round comes first.
+            for (; steps <= 2 * count; ++steps) {
+                zoo_cycle_next_server(handle_);
+                if (current_server() == left) break;
+            }
+            return steps;
+        };
+        cycle_to_left();
+        // The library may have dropped the addresses of a family that this machine lacks, so a round is counted.
+        const std::size_t round = cycle_to_left();
+        for (std::size_t i = 1; i < round; ++i) zoo_cycle_next_server(handle_);
         return break_connection(handle_);
     }
     /// Returns the path that is put before all others, or an empty string.

@@ -7,6 +7,7 @@
 // Source: update_addrs in zookeeper.c of ZooKeeper 3.8.1.
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,11 +26,13 @@ struct zookeeper_addresses {
 inline zookeeper_addresses known_addresses(const std::vector<std::string>& names,
                                            name_resolver& resolver) {
     zookeeper_addresses found;
+    std::set<std::string> distinct;
     for (const std::string& name : names) {
         const name_resolver::addresses known = resolver.known(name);
         if (known.empty()) found.is_complete = false;
         for (const std::string& address : known)
-            found.hosts.append(found.size++ == 0 ? "" : ",").append(address);
+            if (distinct.insert(address).second)
+                found.hosts.append(found.size++ == 0 ? "" : ",").append(address);
     }
     // libzookeeper takes an IPv6 address only without brackets.
     std::erase_if(found.hosts, [](char c) { return c == '[' || c == ']'; });

@@ -118,6 +118,8 @@ private:
         zookeeper_addresses addresses;     // libzookeeper has these.
         steady_time addresses_at = never;  // They are compared with those of the resolver then.
         steady_time names_until;
+        std::string silent_server;  // It was left last.
+        bool has_new_addresses = false;
         std::uint64_t asked_lease = 0;
         nanoseconds asked_timeout{};
         nanoseconds timeout{};
@@ -215,7 +217,12 @@ inline void zookeeper_session::update_addresses(steady_time now) {
         return;
     }
     s_.addresses_at = saturating_add(now, address_interval);
+    // libzookeeper may go on waiting for the silent server, although it has got another address.
+    if (std::exchange(s_.has_new_addresses, false) &&
+        s_.connection->current_server() == s_.silent_server)
+        return leave_server(now);
     if (known.hosts == s_.addresses.hosts) return;
+    s_.has_new_addresses = true;
     s_.addresses = known;
     // The try at a new address must not be ended by the deadline of the old one.
     connect_until_ = std::max(connect_until_, saturating_add(now, 2 * address_interval));
@@ -294,6 +301,7 @@ inline void zookeeper_session::take(const zookeeper_event& e) {
         s_.timeout = e.timeout;
         s_.expires_at = connect_until_ = never;
         s_.addresses_at = never;
+        s_.has_new_addresses = false;
         failed_tries_ = 0;
     } else if (std::exchange(s_.is_connected, false)) {
         // A server that was restored from a backup refuses a client that has seen more, and never says that its
@@ -382,10 +390,8 @@ inline steady_time zookeeper_session::leave_at() const {
 
 inline void zookeeper_session::leave_server(steady_time now) {
     if (!s_.connection->is_open()) return end(unavailable("no name can be resolved"));
-    // libzookeeper skips every other address, so with an even number it never tries half of them. It may also have
-    // dropped the addresses of a family that this machine lacks, so every second try assumes the opposite.
-    const bool is_accepted =
-        s_.connection->leave_server((s_.addresses.size + failed_tries_) % 2 == 0);
+    s_.silent_server = s_.connection->current_server();
+    const bool is_accepted = s_.connection->leave_server(s_.addresses.size);
     // Each try gets more time, or a slow server could never finish its handshake.
     if (!s_.is_connected) ++failed_tries_;
     connect_until_ = saturating_add(now, std::chrono::seconds(1 + std::min(failed_tries_, 3U)));
