@@ -99,6 +99,7 @@ class Containers(TrialTest):
         node.popen.terminate()
         hang_up_until(lambda: node.popen.poll() is not None)
         self.assertEqual(node.popen.returncode, 0)
+        self.assertNotIn("may be lost", log_of(node), "a first start has nothing to lose")
 
     def readable_secrets_need_consent(self, network):
         consent = {"COTERIE_ALLOW_READABLE_SECRETS": "1"}

@@ -161,7 +161,7 @@ private:
         else if (kind == Kind::other_cluster)
             log_limited(level::warning, &p, "node ", node, "it belongs to another cluster");
         else if (kind == Kind::majority_forced)
-            log(level::warning, &p, "the members were forced; acknowledged commands may be lost");
+            log_forced(p);
         else if (kind == Kind::snapshot_failed)
             log(level::error, &p,
                 "no snapshot brings " + std::string(node) + " up to date; retrying with backoff");
@@ -173,6 +173,15 @@ private:
             else if (kind == Kind::storage_stalled)
                 log(level::error, &p, "the state store takes no entries; check its disk");
         }
+    }
+
+    void log_forced(const any_hosted& p) {
+        // The forced members and the leader's empty entry are all that such a log holds.
+        const std::string last = host_access::status(p)["last"];
+        if (last == "1" || last == "2")
+            log(level::info, &p, "founded a cluster with an empty log");
+        else
+            log(level::warning, &p, "the members were forced; acknowledged commands may be lost");
     }
 
     void log_raft_changes(const any_hosted& p) {
