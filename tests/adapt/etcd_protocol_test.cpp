@@ -359,23 +359,23 @@ TEST_CASE("A poll without news is answered when etcd still has a majority") {
     x.poll(1, 4);
     const auto watch = x.sent_one("/v3/watch");
     x.pass(15s);
-    x.tell(x.sent_one("/v3/kv/txn"), done);
+    x.tell(x.sent_one("/v3/kv/range"), R"({"header":{"revision":"4"}})");
     CHECK(x.answer_to(1) == reply{.revision = 4});
     x.poll(2, 4);
     x.tell(watch, R"({"result":{"header":{"revision":"9"}}})", http_kind::line);
     CHECK(x.answers().empty());
     x.pass(15s);
-    x.tell(x.sent_one("/v3/kv/txn"), done);
+    x.tell(x.sent_one("/v3/kv/range"), done);
     CHECK(x.answer_to(2) == reply{.revision = 9});
     x.poll(3, 9);
     x.pass(15s);
-    (void)x.sent_one("/v3/kv/txn");
+    (void)x.sent_one("/v3/kv/range");
     x.pass(2s);
     CHECK(x.answer_to(3).error == store_errc::no_answer);
     CHECK(x.protocol.status().watches == 0);
 }
 
-TEST_CASE("A stream must deliver the change that a probe has found") {
+TEST_CASE("A stream must deliver the change that an audit has found") {
     const auto [range, has_changed] = GENERATE(table<std::string, bool>({
         {R"({"count":"2"})", false},
         {R"({"count":"1"})", true},
@@ -386,6 +386,7 @@ TEST_CASE("A stream must deliver the change that a probe has found") {
     x.poll(1, 4);
     const auto watch = x.sent_one("/v3/watch");
     x.pass(15s);
+    x.tell(x.sent_one("/v3/kv/range"), done);
     x.tell(x.sent_one("/v3/kv/txn"),
            R"({"header":{},"responses":[{"response_range":{"count":"2"}},{"response_range":)" +
                range + "}]}");
@@ -398,39 +399,76 @@ TEST_CASE("A stream must deliver the change that a probe has found") {
     if (is_broken) CHECK(x.answer_to(2).error == store_errc::no_answer);
 }
 
-TEST_CASE("A probe reads an old revision once after each change, and gets over its compaction") {
+TEST_CASE("An audit reads an old revision once after each change, and gets over its compaction") {
     exchange x;
     x.poll(1, 4);
     const auto watch = x.sent_one("/v3/watch");
-    const auto probe = [&x](std::uint64_t after, const std::string& response) {
+    const auto audit = [&x](std::uint64_t after, const std::string& response) {
         x.poll(2, after);
         x.pass(15s);
+        x.tell(x.sent_one("/v3/kv/range"), R"({"header":{"revision":"8"}})");
         const auto sent = x.sent_one("/v3/kv/txn");
+        x.poll(3, after);
         x.tell(sent, response);
         for (const auto& a : x.answers()) CHECK(a.text.error == store_errc::none);
         return sent.text;
     };
-    CHECK(probe(4, done).contains(R"("revision":"4")"));
-    CHECK_FALSE(probe(4, done).contains(R"("revision")"));
+    CHECK(audit(4, done).contains(R"("revision":"4")"));
+    CHECK_FALSE(audit(4, done).contains(R"("revision")"));
     x.tell_change(watch, 5);
-    CHECK(probe(5, R"({"error":"etcdserver: mvcc: required revision has been compacted"})")
+    CHECK(audit(5, R"({"error":"etcdserver: mvcc: required revision has been compacted"})")
               .contains(R"("revision":"5")"));
-    CHECK(x.sent_one("").what == http_kind::close);
-    x.poll(3, 5);
-    CHECK(x.sent_one("/v3/watch").text.contains(R"("start_revision":"6")"));
+    const auto reopening = x.sent();
+    REQUIRE(reopening.size() == 2);
+    CHECK(reopening[0].what == http_kind::close);
+    CHECK(reopening[1].text.contains(R"("start_revision":"6")"));
 }
 
-TEST_CASE("A probe has no more reads than a transaction may") {
+TEST_CASE("Audits spare a store that is unchanged, a large range and a slow server") {
+    exchange x;
+    x.poll(1, 4);
+    (void)x.sent_one("/v3/watch");
+    // Returns the number of audits in ten polls. Without a count, each one times out.
+    const auto count_audits = [&x](int writes_per_poll, const std::string& count) {
+        int audits = 0;
+        for (int i = 0; i < 10; ++i) {
+            const std::string header =
+                R"({"header":{"revision":")" + std::to_string(7 + i * writes_per_poll) + "\"}";
+            const std::string range = R"({"response_range":{"count":")" + count + "\"}}";
+            x.pass(15s);
+            x.tell(x.sent().back(), header + '}');
+            CHECK(x.answer_to(1).error == store_errc::none);
+            x.poll(1, 4);
+            for (const http_message& audit : x.sent()) {
+                ++audits;
+                if (count.empty())
+                    x.pass(2s);
+                else
+                    x.tell(audit, header + R"(,"responses":[)" + range + ',' + range + "]}");
+            }
+        }
+        return audits;
+    };
+    SECTION("a busy store") { CHECK(count_audits(1, "10000") == 10); }
+    SECTION("an unchanged store") { CHECK(count_audits(0, "10000") == 1); }
+    SECTION("100,000 keys take a pause of 100 s") { CHECK(count_audits(1, "100000") == 2); }
+    SECTION("timeouts take pauses of 10, 40 and 160 s") { CHECK(count_audits(1, "") == 3); }
+    CHECK(x.protocol.status().watches == 1);
+}
+
+TEST_CASE("An audit has no more reads than a transaction may") {
     exchange x;
     for (std::uint64_t i = 1; i <= 100; ++i) x.poll(i, 4, "a", std::to_string(i));
     x.pass(1s);
     (void)x.sent();
     x.pass(14s);
-    x.tell(x.sent_one("/v3/kv/txn"), done);
-    CHECK(x.answers().size() == 64);
-    x.pass(0s);
-    x.tell(x.sent_one("/v3/kv/txn"), done);
-    CHECK(x.answers().size() == 36);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    CHECK(x.answers().size() == 100);
+    for (const std::size_t ranges : {64U, 36U}) {
+        const auto audit = x.sent_one("/v3/kv/txn");
+        CHECK(adapt::detail::parse_json(audit.text).at("success").size() == 2 * ranges);
+        x.tell(audit, done);
+    }
 }
 
 TEST_CASE("A stream without progress notifications is broken") {

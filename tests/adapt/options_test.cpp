@@ -74,6 +74,8 @@ TEST_CASE("limits of HTTP threads") {
     SET_ALONE(good, max_answer_bytes) = test::no_size_limit;
     SET_ALONE(good, max_unread_lines) = 1;
     SET_ALONE(good, max_unread_lines) = test::no_size_limit;
+    SET_ALONE(good, max_idle_time) = {};
+    SET_ALONE(good, max_idle_time) = test::no_time_limit;
     test::check_good(good, [](const adapt::http_limits& o) {
         std::promise<adapt::http_kind> end;
         auto ended = end.get_future();

@@ -127,8 +127,8 @@ private:
     static bool is_look(const json& t) {
         return t.contains("compare") && !t["compare"].empty() && t["compare"][0].contains("lease");
     }
-    /// Whether it is the probe of quiet watches. The simulation reports broken streams, so a probe finds nothing.
-    static bool is_probe(const json& t) { return t.contains("success") && !t.contains("compare"); }
+    /// Whether it is the audit of quiet watches. The simulation reports broken streams, so an audit finds nothing.
+    static bool is_audit(const json& t) { return t.contains("success") && !t.contains("compare"); }
     static request question(const call& c) {
         const json& t = c.text;
         if (c.path == "/v3/lease/grant")
@@ -147,7 +147,7 @@ private:
         }
         if (c.path == "/v3/kv/range") return {.what = request::list, .keys = range(t)};
         if (is_look(t)) return {.what = request::list, .keys = range(t["compare"][0])};
-        if (is_probe(t)) return {.what = request::list, .keys = coordination::all_below("")};
+        if (is_audit(t)) return {.what = request::list, .keys = coordination::all_below("")};
         request q{.what = request::commit};
         for (const json& w : t.at("compare"))
             q.changes.when.push_back({bytes(w, "key"), number(w, "mod_revision")});
@@ -217,7 +217,7 @@ private:
                     j["TTL"] = std::to_string(r.ttl / std::chrono::seconds(1));
                 return c.asked.what == request::grant ? j : json{{"result", j}};
             case request::list:
-                if (is_probe(c.text)) return j;
+                if (is_audit(c.text)) return j;
                 if (!is_look(c.text)) {
                     j["kvs"] = found(c.text, r.keys);
                     return j;

@@ -24,7 +24,7 @@ struct etcd_protocol_options {
     /// After this time without an answer a request is given up. It should equal client_options::patience: then the
     /// client asks another server.
     std::chrono::nanoseconds patience = std::chrono::seconds(2);
-    /// After this time without news a poll gets an empty answer, if etcd has a majority. The same request checks
+    /// After this time without news a poll gets an empty answer, if etcd has a majority. The client then checks
     /// that the watch has missed no change.
     std::chrono::nanoseconds poll_time = std::chrono::seconds(15);
     /// The time between two looks at a range that has no watch.

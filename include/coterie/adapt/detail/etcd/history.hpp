@@ -31,7 +31,7 @@ public:
     [[nodiscard]] bool ends_with_removal() const noexcept {
         return !changes_.empty() && !changes_.back().exists();
     }
-    /// Returns the number of keys at `seen()`, if a probe has counted them since the last change.
+    /// Returns the number of keys at `seen()`, if an audit has counted them since the last change.
     [[nodiscard]] std::optional<std::uint64_t> key_count() const noexcept { return key_count_; }
     void set_key_count(std::optional<std::uint64_t> count) noexcept { key_count_ = count; }
 

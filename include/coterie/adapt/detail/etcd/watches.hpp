@@ -11,7 +11,7 @@
 // When a stream breaks, the server may come back from a backup. Its ranges then forget their changes and fail a poll.
 //
 // A balancer may drop a stream silently, and only a line on the stream itself proves that it is alive. A line is due
-// when a probe (probe.hpp) has found a change, and when etcd reports progress. A stream without it counts as broken.
+// when an audit (audit.hpp) has found a change, and when etcd reports progress. A stream without it counts as broken.
 // Quiet streams are not reopened on a timer: etcd would scan all revisions since the range's last change each time.
 
 #include <algorithm>
@@ -25,11 +25,11 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/etcd/audit.hpp>
 #include <coterie/adapt/detail/etcd/calls.hpp>
 #include <coterie/adapt/detail/etcd/errors.hpp>
 #include <coterie/adapt/detail/etcd/history.hpp>
 #include <coterie/adapt/detail/etcd/json.hpp>
-#include <coterie/adapt/detail/etcd/probe.hpp>
 #include <coterie/adapt/detail/etcd/queues.hpp>
 #include <coterie/adapt/etcd_protocol_options.hpp>
 #include <coterie/adapt/etcd_requests.hpp>
@@ -82,6 +82,7 @@ private:
         std::optional<reply> failure;             // for the next poll, since none was waiting
         steady_time look_at = steady_time::max();
         steady_time idle_since;
+        audit_schedule audits;
 
         [[nodiscard]] bool lacks_stream() const noexcept {
             return stream == 0 && list == 0 && !polls.empty();
@@ -101,8 +102,12 @@ private:
         steady_time line_until = steady_time::max();  // The next line is due by then.
     };
     struct probe {
-        std::uint64_t number = 0;  // It is 0 until the probe is sent.
-        std::vector<probed_range> ranges;
+        std::uint64_t number = 0;
+        key_range keys;
+    };
+    struct audit {
+        std::uint64_t number = 0;
+        std::vector<audited_range> ranges;
     };
     struct range_order {
         bool operator()(const key_range& a, const key_range& b) const {
@@ -136,8 +141,10 @@ private:
     static void answer_polls(watch& w, const etcd_context& c, const Reply& reply_to);
     void fail(watch& w, reply why, const etcd_context& c);
     void list(watch& w);
-    void send_probes(const etcd_context& c);
-    void take_probe(const std::string& server, probe& asked, const etcd_response& r,
+    void take_probe(const std::string& server, const probe& asked, const etcd_response& r,
+                    const etcd_context& c);
+    void send_audit(const std::string& server, const etcd_context& c);
+    void take_audit(const std::string& server, audit& asked, const etcd_response& r,
                     const etcd_context& c);
     static reply gone_back() {
         return {.error = store_errc::unavailable,
@@ -147,6 +154,7 @@ private:
     std::map<key_range, watch, range_order> watches_;
     std::map<std::uint64_t, stream> streams_;
     std::map<std::string, probe> probes_;  // in flight, by server
+    std::map<std::string, audit> audits_;  // in flight, by server
     std::vector<std::pair<std::string, coordination::store_message>> lists_;
     std::uint64_t next_list_ = 1;
     steady_time open_at_ = steady_time::max();  // when a range that lacks a stream may get one
@@ -241,8 +249,12 @@ inline void etcd_watches::open_stream(const std::vector<watch*>& group, const et
 }
 
 inline void etcd_watches::take(const etcd_response& r, const etcd_context& c) {
-    const auto asked =
-        std::ranges::find(probes_, r.number, [](const auto& entry) { return entry.second.number; });
+    const auto number_of = [](const auto& entry) { return entry.second.number; };
+    if (const auto at = std::ranges::find(audits_, r.number, number_of); at != audits_.end()) {
+        const auto done = audits_.extract(at);
+        return take_audit(done.key(), done.mapped(), r, c);
+    }
+    const auto asked = std::ranges::find(probes_, r.number, number_of);
     if (asked != probes_.end()) {
         const auto done = probes_.extract(asked);
         return take_probe(done.key(), done.mapped(), r, c);
@@ -383,49 +395,67 @@ inline void etcd_watches::take_list(const coordination::store_message& m, const 
     open_at_ = c.now;
 }
 
-/// A server has one probe in flight, for the ranges whose polls are due.
-inline void etcd_watches::send_probes(const etcd_context& c) {
-    for (const auto& [keys, w] : watches_) {
-        if (w.polls.empty() || c.now < w.polls.front().until) continue;
-        probe& next = probes_[w.server];
-        if (next.number == 0 && next.ranges.size() < max_probed_ranges)
-            next.ranges.push_back(
-                {.keys = keys, .seen = w.history.seen(), .key_count = w.history.key_count()});
-    }
-    for (auto& [server, next] : probes_)
-        if (next.number == 0)
-            next.number =
-                c.calls.begin(server, probe_request(next.ranges), etcd_calls::kind::plain, c);
-}
-
-inline void etcd_watches::take_probe(const std::string& server, probe& asked,
+/// A server that has nothing to say may also be one that cannot say anything. One probe serves all polls that are due.
+inline void etcd_watches::take_probe(const std::string& server, const probe& asked,
                                      const etcd_response& r, const etcd_context& c) {
+    // Any other error is about the range that the probe has named.
     const bool is_lost =
         r.error.what == store_errc::unavailable || r.error.what == store_errc::no_answer;
-    if (is_lost && r.error.cause != etcd_cause::compacted) {
-        for (auto& [keys, w] : watches_)
-            if (w.server == server) fail(w, r.error.as_reply(), c);
-        return;
+    const std::uint64_t revision = number_in(member(r.body, "header"), "revision");
+    for (auto& entry : watches_) {
+        watch& w = entry.second;
+        if (w.server != server) continue;
+        if (r.error) {
+            if (is_lost || w.keys == asked.keys) fail(w, r.error.as_reply(), c);
+        } else {
+            answer_polls(w, c, [&](const poll& p) -> std::optional<reply> {
+                if (p.until > c.now) return std::nullopt;
+                w.audits.consider(revision, w.history.seen(), c.now);
+                return reply{.revision = std::max(w.history.seen(), p.after)};
+            });
+        }
     }
-    read_probe(r.body, asked.ranges);
-    for (const probed_range& range : asked.ranges) {
+    send_audit(server, c);
+}
+
+/// A server has one audit in flight.
+inline void etcd_watches::send_audit(const std::string& server, const etcd_context& c) {
+    if (audits_.contains(server)) return;
+    std::vector<audited_range> ranges;
+    for (auto& [keys, w] : watches_) {
+        if (ranges.size() == max_audited_ranges) break;
+        if (w.server == server && w.audits.take_due() && w.stream != 0)
+            ranges.push_back(
+                {.keys = keys, .seen = w.history.seen(), .key_count = w.history.key_count()});
+    }
+    if (ranges.empty()) return;
+    const std::uint64_t number =
+        c.calls.begin(server, audit_request(ranges), etcd_calls::kind::plain, c);
+    audits_[server] = {.number = number, .ranges = std::move(ranges)};
+}
+
+/// A failed audit fails no poll: the client would read the whole range again, from a server that is slow already.
+inline void etcd_watches::take_audit(const std::string& server, audit& asked,
+                                     const etcd_response& r, const etcd_context& c) {
+    const std::uint64_t revision = number_in(member(r.body, "header"), "revision");
+    read_audit(r.body, asked.ranges);
+    for (const audited_range& range : asked.ranges) {
         const auto at = watches_.find(range.keys);
         if (at == watches_.end() || at->second.server != server) continue;
         watch& w = at->second;
         if (r.error) {
+            w.audits.fail(c.now);
             // The error does not name its range. On a new stream, etcd accepts or refuses each range by itself.
-            leave(w, c);
-        } else if (w.stream != 0 && w.history.seen() == range.seen) {
-            w.history.set_key_count(range.key_count);
-            steady_time& until = streams_[w.stream].line_until;
-            if (range.has_changed)
-                until = std::min(until, saturating_add(c.now, c.options.patience));
+            if (r.error.cause == etcd_cause::compacted) leave(w, c);
+            continue;
         }
-        answer_polls(w, c, [&](const poll& p) -> std::optional<reply> {
-            if (p.until > c.now) return std::nullopt;
-            return reply{.revision = std::max(w.history.seen(), p.after)};
-        });
+        w.audits.succeed(revision, range.key_count.value_or(0), c.now);
+        if (w.stream == 0 || w.history.seen() != range.seen) continue;
+        w.history.set_key_count(range.key_count);
+        steady_time& until = streams_[w.stream].line_until;
+        if (range.has_changed) until = std::min(until, saturating_add(c.now, c.options.patience));
     }
+    send_audit(server, c);
 }
 
 // --- failures and time -----------------------------------------------------------------------------
@@ -480,9 +510,12 @@ inline void etcd_watches::tick(const etcd_context& c) {
             continue;
         }
         if (c.now >= w.look_at) list(w);
+        if (!w.polls.empty() && c.now >= w.polls.front().until && !probes_.contains(w.server))
+            probes_[w.server] = {.number = c.calls.begin(w.server, etcd_probe_for(w.keys),
+                                                         etcd_calls::kind::plain, c),
+                                 .keys = w.keys};
         ++at;
     }
-    send_probes(c);
 }
 
 inline steady_time etcd_watches::next_deadline(const etcd_protocol_options& options) const {

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// An audit asks etcd whether ranges have changed since the last revision that their watches have seen. It is one
+// transaction of reads.
+//
+// A put leaves a key with a later revision. Without a put, a removal lowers the number of keys. Only a key that was
+// created and removed again leaves no trace, so an audit never advances the revision of a watch.
+//
+// Source: RangeResponse in rpc.proto of etcd 3.6.6, and etcdserver/apply.go of 3.4.23: `count` ignores the filters.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/adapt/detail/etcd/json.hpp>
+#include <coterie/adapt/detail/etcd/queues.hpp>
+#include <coterie/adapt/etcd_requests.hpp>
+#include <coterie/coordination/transaction.hpp>
+#include <coterie/core/clock.hpp>
+
+namespace coterie::inline v0::adapt::detail {
+
+/// A range takes up to two reads, and etcd allows 128 in a transaction by default.
+inline constexpr std::size_t max_audited_ranges = 64;
+
+/// Limits the audits of one range, since etcd reads all of its keys for each one.
+class audit_schedule {
+public:
+    /// Takes the revision of the store, and that which the watch has seen.
+    void consider(std::uint64_t revision, std::uint64_t seen, steady_time now) noexcept {
+        is_due_ = revision > seen && revision != audited_ && now >= not_before_;
+    }
+    /// Returns whether to begin an audit.
+    [[nodiscard]] bool take_due() noexcept { return std::exchange(is_due_, false); }
+
+    /// Spaces the audits so that etcd reads at most 1,000 keys a second for them.
+    void succeed(std::uint64_t revision, std::uint64_t key_count, steady_time now) noexcept {
+        constexpr std::uint64_t most_keys = 1'000'000;
+        audited_ = revision;
+        not_before_ =
+            saturating_add(now, std::chrono::milliseconds(std::min(key_count, most_keys)));
+        backoff_ = first_backoff;
+    }
+    /// Backs off, because the audits themselves may have made the server slow.
+    void fail(steady_time now) noexcept {
+        not_before_ = saturating_add(now, backoff_);
+        backoff_ = std::min(4 * backoff_, last_backoff);
+    }
+
+private:
+    static constexpr std::chrono::seconds first_backoff{10};
+    static constexpr std::chrono::seconds last_backoff{1000};
+
+    std::uint64_t audited_ = 0;  // The store had this revision at the last audit.
+    steady_time not_before_ = steady_time::min();
+    std::chrono::seconds backoff_ = first_backoff;
+    bool is_due_ = false;
+};
+
+/// One range of an audit.
+struct audited_range {
+    coordination::key_range keys;
+    std::uint64_t seen = 0;
+    /// The number of keys at the revision `seen`. It is read only once, since etcd may compact that revision.
+    std::optional<std::uint64_t> key_count;
+    bool has_changed = false;
+};
+
+/// Returns the request of an audit.
+inline etcd_call audit_request(const std::vector<audited_range>& ranges) {
+    json reads = json::array();
+    for (const audited_range& range : ranges) {
+        if (!range.key_count.has_value()) {
+            json before = span_of(range.keys);
+            before["revision"] = std::to_string(range.seen);
+            before["count_only"] = true;
+            reads.push_back({{"request_range", std::move(before)}});
+        }
+        json newer = span_of(range.keys);
+        newer["min_mod_revision"] = std::to_string(range.seen + 1);
+        newer["keys_only"] = true;
+        newer["limit"] = "1";
+        reads.push_back({{"request_range", std::move(newer)}});
+    }
+    return {.path = "/v3/kv/txn", .text = text_of({{"success", std::move(reads)}})};
+}
+
+/// Sets `key_count` and `has_changed` of the ranges from the response to their audit.
+inline void read_audit(const json& response, std::vector<audited_range>& ranges) {
+    const json& results = member(response, "responses");
+    auto at = results.begin();
+    const auto next = [&] {
+        return at == results.end() ? json() : member(*at++, "response_range");
+    };
+    for (audited_range& range : ranges) {
+        if (!range.key_count.has_value()) range.key_count = number_in(next(), "count");
+        const json newer = next();
+        range.has_changed =
+            !member(newer, "kvs").empty() || number_in(newer, "count") != range.key_count;
+    }
+}
+
+}  // namespace coterie::inline v0::adapt::detail
