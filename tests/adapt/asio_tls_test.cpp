@@ -66,6 +66,7 @@ public:
                 1);
     }
     std::expected<void, adapt::tls_error> reload() override { return {}; }
+    std::expected<void, adapt::tls_error> reload_if_changed() override { return {}; }
     std::expected<void, adapt::tls_error> use_for_node(const std::string& /*name*/) override {
         return {};
     }
@@ -227,6 +228,7 @@ TEST_CASE("certificates reload while a host runs") {
     SECTION("the certificate of another node is not taken") {
         install(first.issue({.name = "c"}));
         CHECK_FALSE(tls->reload().has_value());
+        CHECK_FALSE(tls->reload_if_changed().has_value());
         CHECK(test::gets_through(io, b, a, channel::datagram));
     }
     SECTION("a new connection finds a new CA, and the peers of the old one are cut off") {

@@ -131,6 +131,7 @@ class Tls(TrialTest):
         file = cluster.identities["a"].certificate
         certificate = file.read_text()
         file.write_text(certificate[:200])
+        cluster.running["a"].says("cannot renew the certificate")
         hang_up(cluster.running["a"], "the old secret stays in use")
         self.assertIn(certificate, handshake(address, cluster.identities["b"]))
 

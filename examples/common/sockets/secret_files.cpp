@@ -83,6 +83,7 @@ std::expected<shared_tls, std::string> secret_files::load_tls(const std::string&
         return {};
     };
     sources_.push_back({files.certificate, read_again});
+    certificates_.emplace_back().context = *context;
     return *context;
 #else
     return std::unexpected(
@@ -99,6 +100,19 @@ std::vector<std::string> secret_files::reload() {
         lines.push_back(done.has_value() ? "reloaded " + s.file
                                          : "a reload has failed, so the old secret stays in use: " +
                                                done.error());
+    }
+    return lines;
+}
+
+// A single error may only mean that a certificate was replaced before its key.
+std::vector<std::string> secret_files::check_certificates() {
+    std::vector<std::string> lines;
+    for (certificate& c : certificates_) {
+        const auto done = c.context->reload_if_changed();
+        const std::string error = done.has_value() ? "" : coterie::to_string(done.error());
+        const bool is_lasting = std::exchange(c.error, error) == error && !error.empty();
+        if (is_lasting && !c.is_logged) lines.push_back("cannot renew the certificate: " + error);
+        c.is_logged = is_lasting;
     }
     return lines;
 }

@@ -27,8 +27,9 @@ constexpr auto patience = 1s;  // with one node
 
 }  // namespace
 
-void ask_for_status(node_view& node, const std::string& password) {
-    const auto fields = ask_node(node.clients, password, {"KV", "STATUS"}, patience);
+void ask_for_status(node_view& node, const std::string& password,
+                    std::chrono::milliseconds timeout) {
+    const auto fields = ask_node(node.clients, password, {"KV", "STATUS"}, timeout);
     if (!fields.has_value()) {
         node.silence = fields.error();
         return;
@@ -97,7 +98,7 @@ std::expected<std::vector<node_view>, std::string> look_at(const cluster_address
     if (nodes.empty() && !why.empty()) return std::unexpected(why);
     std::ranges::sort(nodes, {}, &node_view::name);
     for (node_view& node : nodes)
-        questions.emplace_back([&] { ask_for_status(node, cluster.password); });
+        questions.emplace_back([&] { ask_for_status(node, cluster.password, patience); });
     questions.clear();  // waits for them
     return nodes;
 }

@@ -45,7 +45,8 @@ struct cluster_address {
                                                           std::chrono::milliseconds timeout);
 
 /// Fills in the fields of the node at `node.clients`, or its silence.
-void ask_for_status(node_view& node, const std::string& password);
+void ask_for_status(node_view& node, const std::string& password,
+                    std::chrono::milliseconds timeout);
 
 /// Asks each address for the members, and then all members how they stand. A silent address costs a second in each step.
 /// Errors: why nobody has answered.

@@ -77,7 +77,7 @@ health check_replicas(const node_view& known, const std::vector<node_view>& node
 health check_node(const std::string& address, const std::string& password) {
     node_view node;
     node.clients = address;
-    ask_for_status(node, password);
+    ask_for_status(node, password, probe_limit);
     if (!node.silence.empty()) return std::unexpected(node.silence);
     // A read would wait for an election.
     const bool lacks_leader = node.text("engine") == "raft" && node.text("leader").empty();
@@ -86,6 +86,8 @@ health check_node(const std::string& address, const std::string& password) {
     if (const std::string missing = node.describe_missing_udp();
         !result.has_value() && !missing.empty())
         result.error() += "; the node " + missing;
+    if (!result.has_value() && node.number("failed_tls_handshakes") > 0)
+        result.error() += "; TLS handshakes have failed, and the node's log has the cause";
     return result;
 }
 

@@ -119,7 +119,8 @@ CLI::App* add_command(CLI::App& app, const char* name, const examples::help_text
 int show_health(const cluster_address& cluster, const std::vector<node_view>& nodes) {
     const auto serves = check_cluster(cluster, nodes);
     if (!serves.has_value()) return fail("the cluster cannot serve: " + serves.error());
-    if (std::ranges::any_of(nodes, [](const node_view& n) { return !n.silence.empty(); }))
+    if (std::ranges::any_of(
+            nodes, [](const node_view& n) { return !n.silence.empty() && n.state == "alive"; }))
         say("the cluster serves, though not all nodes respond to this command");
     return 0;
 }

@@ -298,6 +298,14 @@ void update_regularly(coterie::host& node, address_book& book, const member_view
     node.after(1s, [&] { update_regularly(node, book, members); });
 }
 
+/// A mounted secret is replaced without a signal, and a bad one would show only when the old certificate expires.
+void check_certificates_regularly(coterie::host& node, examples::secret_files& files) {
+    node.after(5s, [&] {
+        for (const std::string& line : files.check_certificates()) tell(line);
+        check_certificates_regularly(node, files);
+    });
+}
+
 int fail_to_start(const std::string& why) {
     tell(why);
     return examples::bad_input;
@@ -362,6 +370,7 @@ int run_node(node_options options) {
                    });
     update_regularly(node, book, *members);
     (*clients)->start(*members);
+    check_certificates_regularly(node, secrets->files);
     examples::on_hangup(node, [&] {
         for (const std::string& line : secrets->files.reload()) tell(line);
         (*clients)->set_password(*secrets->password);

@@ -47,12 +47,15 @@ public:
         return read_files();
     }
 
+    std::expected<void, tls_error> reload_if_changed() override {
+        const std::lock_guard lock(mutex_);
+        if (write_times() == read_times_) return {};
+        return read_files();
+    }
+
     std::unique_ptr<tls_stream> begin(tls_role role, const std::string& address) override {
-        {
-            // A certificate may be replaced before its key. Then this fails, and the next connection tries again.
-            const std::lock_guard lock(mutex_);
-            if (write_times() != read_times_) std::ignore = read_files();
-        }
+        // A certificate may be replaced before its key. Then this fails, and the next connection tries again.
+        std::ignore = reload_if_changed();
         const auto current = [self = shared_from_this()] {
             const std::lock_guard lock(self->mutex_);
             return self->current_;

@@ -80,6 +80,8 @@ public:
     ///
     /// Errors: tls_errc; then the earlier files remain in use.
     virtual std::expected<void, tls_error> reload() = 0;
+    /// Reads the files again if their modification times have changed since the last good reading. Errors: tls_errc.
+    virtual std::expected<void, tls_error> reload_if_changed() = 0;
 
 private:
     friend detail::tls_provider;

@@ -67,10 +67,12 @@ inline const char* find_node_mismatch(X509* certificate, std::string_view name) 
 inline std::unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& path,
                                                   std::string why) {
     const unsigned long cause = ERR_get_error();
+    const char* const reason = cause == 0 ? nullptr : ERR_reason_error_string(cause);
     ERR_clear_error();
     if (ERR_GET_LIB(cause) == ERR_LIB_SYS) {
         why = std::generic_category().message(ERR_GET_REASON(cause));
-    } else if (const char* const reason = cause == 0 ? nullptr : ERR_reason_error_string(cause)) {
+    } else if (reason != nullptr && code != tls_errc::bad_key) {
+        // For a key, OpenSSL's reasons mislead: a passphrase is "interrupted or cancelled".
         why.append(" (").append(reason).append(")");
     }
     return std::unexpected(tls_error{code, path + ": " + why});

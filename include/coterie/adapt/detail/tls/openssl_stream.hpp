@@ -192,6 +192,8 @@ private:
             case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
             case X509_V_ERR_CERT_SIGNATURE_FAILURE:
                 return "the peer's certificate is from an unknown CA";
+            case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+                return "the trusted CAs lack the root of the peer's certificate";
             case X509_V_ERR_HOSTNAME_MISMATCH:
             case X509_V_ERR_IP_ADDRESS_MISMATCH:
                 return "the server's certificate does not name this host";
