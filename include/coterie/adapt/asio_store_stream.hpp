@@ -156,7 +156,7 @@ public:
         if (at_ == stage::greeting && now - since_ >= times_.connect_timeout)
             return end(stream_end::timed_out);
         if (at_ != stage::open) return;
-        const connection_health health = liveness_.check(*socket_, times_, by, now);
+        const connection_health health = liveness_.examine(*socket_, times_, by, now);
         if (health == connection_health::dead) return end(stream_end::timed_out);
         if (health != connection_health::needs_keepalive) return;
         put({});

@@ -149,7 +149,7 @@ private:
             will_check_ = false;
             const steady_time now = boottime_clock::now();
             if (check_.is_due(now, link_.times.check_interval()))
-                for (auto& [server, s] : servers_) check(s, now);
+                for (auto& [server, s] : servers_) check_server(s, now);
             std::erase_if(servers_, [](const auto& entry) {
                 return entry.second.current == nullptr && entry.second.retired.empty();
             });
@@ -157,7 +157,7 @@ private:
         });
     }
 
-    void check(server_state& s, steady_time now) const {
+    void check_server(server_state& s, steady_time now) const {
         for (const connection& c : s.retired) {
             if (!c->has_requests() && !c->is_serving(now)) c->close({});
             c->check_alive(check_, now);

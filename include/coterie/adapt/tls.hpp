@@ -28,7 +28,6 @@
 #include <coterie/adapt/detail/tls/openssl_stream.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/tls_context.hpp>  // IWYU pragma: export
-#include <coterie/core/text.hpp>          // IWYU pragma: export
 
 namespace coterie::inline v0::adapt {
 

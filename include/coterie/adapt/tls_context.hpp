@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
+#include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline v0::adapt {
 

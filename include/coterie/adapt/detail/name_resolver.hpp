@@ -140,13 +140,13 @@ inline void name_resolver::entry::finish_lookup(addresses result, const resolver
     failures = 0;
     refresh_at = now + times.refresh;
     // Round-robin DNS changes the order each time. A client should stay with the address that works.
-    std::ranges::stable_sort(result, {}, [this](const std::string& address) {
-        return std::ranges::find(good, address) - good.begin();
-    });
-    good = std::move(result);
-    std::erase_if(demoted, [this](const std::string& address) {
-        return std::ranges::find(good, address) == good.end();
-    });
+    const auto is_gone = [&result](const std::string& address) {
+        return std::ranges::find(result, address) == result.end();
+    };
+    std::erase_if(good, is_gone);
+    std::erase_if(demoted, is_gone);
+    for (std::string& address : result)
+        if (std::ranges::find(good, address) == good.end()) good.push_back(std::move(address));
 }
 
 inline name_resolver::~name_resolver() {

@@ -123,7 +123,9 @@ public:
 
     /// Begins a handshake with the node that is at an address.
     void greet(const std::string& address) {
-        net_.resolve(address, [this, address](const auto& found) { greet(address, found); });
+        net_.resolve(address, [this, address](const std::vector<udp::endpoint>& found) {
+            greet(address, found);
+        });
     }
     /// Does the same for some endpoints of an address.
     void greet(const std::string& address, std::vector<udp::endpoint> found) {

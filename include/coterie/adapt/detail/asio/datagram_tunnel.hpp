@@ -62,7 +62,7 @@ public:
 
     /// Sends a keepalive if one is due. Returns: false if the connection has failed.
     bool keep_alive(const asio_host_options& options, const regular_check& by, steady_time now) {
-        const connection_health health = liveness_.check(*socket_, options, by, now);
+        const connection_health health = liveness_.examine(*socket_, options, by, now);
         if (health == connection_health::needs_keepalive) send({}, 0);
         return health != connection_health::dead;
     }

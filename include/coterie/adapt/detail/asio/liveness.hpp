@@ -45,8 +45,8 @@ class liveness {
 public:
     /// Checks it against the `silence` and the `message_timeout` of `times`.
     template <class Times>
-    connection_health check(frame_socket& socket, const Times& times, const regular_check& by,
-                            steady_time now) {
+    connection_health examine(frame_socket& socket, const Times& times, const regular_check& by,
+                              steady_time now) {
         by.forgive(heard_at_, now);
         by.forgive(sent_at_, now);
         has_heard_ = socket.take_has_received();

@@ -445,7 +445,7 @@ private:
     }
 
     void check_open(link& l, steady_time now) {
-        const connection_health health = l.health.check(*l.socket, net_.options(), check_, now);
+        const connection_health health = l.health.examine(*l.socket, net_.options(), check_, now);
         // A peer that has restarted elsewhere may have left its stream without a reset.
         const bool is_outdated = l.talk.peer_boot() != l.of->boot && !l.health.has_heard();
         if (health == connection_health::dead || is_outdated) return end(l);

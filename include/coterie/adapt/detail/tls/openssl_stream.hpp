@@ -93,16 +93,16 @@ public:
     [[nodiscard]] bool is_still_trusted() override {
         std::shared_ptr<SSL_CTX> latest = current_();
         if (!is_established_ || latest == trusted_by_) return true;
-        const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> check(X509_STORE_CTX_new(),
+        const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> chain(X509_STORE_CTX_new(),
                                                                                X509_STORE_CTX_free);
-        if (check == nullptr ||
-            X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(latest.get()),
+        if (chain == nullptr ||
+            X509_STORE_CTX_init(chain.get(), SSL_CTX_get_cert_store(latest.get()),
                                 SSL_get0_peer_certificate(ssl_.get()),
                                 SSL_get_peer_cert_chain(ssl_.get())) != 1)
             return false;
         // Only a handshake checks the dates, so a step of the wall clock ends no connection.
-        X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
-        if (X509_verify_cert(check.get()) != 1) return false;
+        X509_STORE_CTX_set_flags(chain.get(), X509_V_FLAG_NO_CHECK_TIME);
+        if (X509_verify_cert(chain.get()) != 1) return false;
         trusted_by_ = std::move(latest);
         return true;
     }
