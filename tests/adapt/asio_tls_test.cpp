@@ -167,6 +167,20 @@ TEST_CASE("a long TLS connection updates its keys, and loses no byte") {
     CHECK(intact == writes);
 }
 
+TEST_CASE("two names of one endpoint get a tunnel each, since a proxy may route by SNI") {
+    asio::io_context io;
+    const test::node proxy(io, {.name = "proxy", .tls = certify({.name = "proxy"})});
+    const std::string at = proxy.host->address();
+    // The timeout keeps the first tunnel from being replaced by the second.
+    test::node a(io, {.name = "a",
+                      .peers = {{"b", at}, {"c", "localhost" + at.substr(at.rfind(':'))}},
+                      .connect_timeout = std::chrono::hours(1),
+                      .tls = certify({.name = "a"})});
+    a.send("b", "heartbeat");
+    a.send("c", "heartbeat");
+    CHECK(test::run_until(io, [&] { return proxy.host->network().connections == 2; }));
+}
+
 TEST_CASE("a host opens only with a certificate that names it") {
     asio::io_context io;
     const auto tls = certify({.name = "knoten ä", .alternatives = "DNS:kv.test,DNS:b"});

@@ -36,9 +36,11 @@ namespace coterie::inline v0::adapt::detail {
 struct datagram_route {
     udp::endpoint at;
     bool is_accepted = false;  // Then `at` is the source of a tunnel, where nobody listens.
+    // With TLS this is the address that was dialed, since a proxy at one endpoint may choose the node by SNI.
+    std::string name{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
 
     friend bool operator<(const datagram_route& a, const datagram_route& b) {
-        return std::tie(a.is_accepted, a.at) < std::tie(b.is_accepted, b.at);
+        return std::tie(a.is_accepted, a.at, a.name) < std::tie(b.is_accepted, b.at, b.name);
     }
 };
 
@@ -171,8 +173,10 @@ public:
     }
     /// Whether a node has responded from an endpoint.
     [[nodiscard]] bool has_session(const udp::endpoint& at) const {
-        const auto found = links_.find(route_to(at));
-        return found != links_.end() && found->second.of != nullptr;
+        const datagram_route first = route_to(at);
+        for (auto l = links_.lower_bound(first); l != links_.end() && l->first.at == first.at; ++l)
+            if (l->second.of != nullptr) return true;
+        return false;
     }
     /// Whether the newest session of a peer is with the IP address of an endpoint.
     [[nodiscard]] bool is_heard_from(const peer_type& p, const udp::endpoint& at) const {
@@ -321,7 +325,8 @@ private:
     }
 
     link& link_to(const std::string& address, const udp::endpoint& at) {
-        const datagram_route route = route_to(at);
+        datagram_route route = route_to(at);
+        if (net_.options().tls != nullptr) route.name = address;
         auto known = links_.find(route);
         if (known == links_.end()) known = links_.emplace(route, new_link(route)).first;
         link& l = known->second;
@@ -336,9 +341,8 @@ private:
         const auto take = [this, route](std::span<const std::byte> frame) {
             if (!frame.empty()) receive(route, frame);
         };
-        return {.frame = take, .drained = {}, .ended = [this, route] {
-                    erase(links_.find(route)->second);
-                }};
+        const auto end = [this, route] { erase(links_.find(route)->second); };
+        return {.frame = take, .drained = {}, .ended = end};
     }
 
     void greet(link& l) {
