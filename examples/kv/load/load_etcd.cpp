@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/etcd/http_address.hpp>
 
 #include "common/sockets/resolve.hpp"
 #include "kv/load/load_call.hpp"
@@ -47,11 +48,9 @@ std::string from_base64(std::string_view text) {
     return bytes;
 }
 
-/// Returns the "host:port" of a URL. Only the host is looked up, so any port does where the URL has none.
+/// Returns the "host:port" of a URL.
 std::string name_in(const std::string& url) {
-    const std::size_t scheme = url.find("://");
-    const std::string name = scheme == std::string::npos ? url : url.substr(scheme + 3);
-    return coterie::adapt::detail::split_address(name).has_value() ? name : name + ":0";
+    return coterie::adapt::detail::http_address::parse(url).name();
 }
 
 class etcd_target final : public load_target {
