@@ -394,14 +394,18 @@ TEST_CASE("anti-entropy loses nothing where the function of an update fails") {
         CHECK(count.state().value() == 0);
         CHECK_FALSE(count.next_deadline().has_value());
 
-        // A value that has no way back keeps the change, and the peer gets all of it.
-        auto map = made(crdt::lww_map<int, int>());
+        crdt::lww_map<int, int> rows;
+        rows.assign(named(1), test::stamped(1), 1, 10);
+        auto map = made(rows);
         settle(map);
-        fail(map, [](auto& m) { (void)m.assign(named(1), test::stamped(1), 5, 6); }, throws);
-        typename decltype(map)::output out;
-        REQUIRE(map.next_deadline().has_value());
-        map.tick(*map.next_deadline(), out);
-        REQUIRE(out.messages.size() == 1);
-        CHECK(out.messages.front().message.delta == map.state());
+        const auto overwrite_and_add = [](auto& m) {
+            m.remove(named(1), test::stamped(2), 1);
+            m.assign(named(1), test::stamped(2), 2, 20);
+            m.assign(named(1), test::stamped(2), 3, 30);
+        };
+        fail(map, overwrite_and_add, throws);
+        CHECK(map.state() == rows);
+        CHECK(map.state().size() == 1);
+        CHECK_FALSE(map.next_deadline().has_value());
     }
 }

@@ -139,6 +139,12 @@ void check_replicas(std::mt19937_64& random) {
             const State before = net.nodes.at(i).state();
             others.push_back(before);
             const auto f = [&](State& s) { return any_calls(s, i + 1, others, random); };
+            const auto fail_at_the_end = [&](State& s) {
+                (void)f(s);
+                return crdt::crdt_errc::function_failed;
+            };
+            REQUIRE_FALSE(net.nodes.at(i).update(net.now, fail_at_the_end).has_value());
+            REQUIRE(net.nodes.at(i).state() == before);
             if (random() % 2 == 0) {
                 (void)net.nodes.at(i).update(net.now, f);
             } else {

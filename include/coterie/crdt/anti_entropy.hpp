@@ -38,6 +38,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -180,19 +181,19 @@ public:
     /// Calls `f(state)` to change the value, and sends all that f did to the peers, at the next tick, which is due now.
     ///
     /// f need not return anything. If it returns a State, that is merged. If it returns an error or throws, the value
-    /// is what it was before. Only a g_set, two_phase_set or lww_map keeps what f did then, and each peer gets the
-    /// whole state.
+    /// is what it was before.
     ///
     /// Errors: that of f; reused_dot; update_in_progress if it is called from f. Complexity: that of the change; for
     /// a type of your own, that of a copy and of `delta_since`.
     template <class F>
     std::expected<void, crdt_errc> update(steady_time now, F&& f) {
-        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
-        attempt work(*this, now);
-        auto delta = detail::apply_change(state_, f);
+        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
+        const coterie::detail::counted_scope updating(updates_);
+        detail::transaction<State> work(state_);
+        auto delta = detail::apply_change(work, state_, f);
         if (!delta.has_value()) return std::unexpected(delta.error());
         buffer(std::move(*delta), std::nullopt);
-        work.succeed();
+        work.keep();
         wake(now);
         return {};
     }
@@ -201,7 +202,7 @@ public:
     ///
     /// Errors: reused_dot; update_in_progress.
     std::expected<void, crdt_errc> merge(steady_time now, State delta) {
-        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
+        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
         if (has_reused_dot(delta)) return std::unexpected(crdt_errc::reused_dot);
         state_.merge(delta);
         buffer(std::move(delta), std::nullopt);
@@ -396,9 +397,6 @@ private:
         }
     };
 
-    /// A change of the state that may fail.
-    class attempt;
-
     [[nodiscard]] bool is_anybody_behind() const noexcept {
         for (const peer& p : peers_) {
             if (p.is_behind(next_)) return true;
@@ -420,33 +418,10 @@ private:
     std::uint64_t forgotten_ = 0;         // of the last that went before all had acknowledged it
     std::optional<steady_time> due_;
     anti_entropy_status counts_;  // of messages
-    bool is_updating_ = false;
+    int updates_ = 0;             // on the stack
 };
 
 // --- details ---------------------------------------------------------------------------------------
-
-template <delta_lattice State, std::regular Address>
-class anti_entropy<State, Address>::attempt {
-public:
-    attempt(anti_entropy& replica, steady_time now) : replica_(&replica), now_(now) {
-        replica.is_updating_ = true;
-    }
-    attempt(const attempt&) = delete;
-    attempt& operator=(const attempt&) = delete;
-    ~attempt() {
-        replica_->is_updating_ = false;
-        if (has_succeeded_ || !detail::has_journal<State>) return;
-        for (peer& p : replica_->peers_) p.lose_state();
-        replica_->wake(now_);
-    }
-
-    void succeed() noexcept { has_succeeded_ = true; }
-
-private:
-    anti_entropy* replica_;
-    steady_time now_;
-    bool has_succeeded_ = false;
-};
 
 inline void anti_entropy_status::append_to(std::string& out) const {
     append_field(out, "peers", peers);

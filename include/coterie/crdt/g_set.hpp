@@ -29,6 +29,9 @@
 
 namespace coterie::inline v0::crdt {
 
+template <std::totally_ordered T>
+class two_phase_set;
+
 /// A set that only grows.
 ///
 /// A regular type; a lattice. Elements lie sorted in chunks of 128. Complexity: contains and add logarithmic, plus a
@@ -91,6 +94,10 @@ public:
 private:
     friend struct codec<g_set>;
     friend struct detail::container_access;
+    friend class two_phase_set<T>;
+
+    /// Requires: the element is not there.
+    void insert(T x) { elements_.insert(std::move(x)); }
 
     [[nodiscard]] g_set share() const {
         g_set same;
@@ -98,6 +105,9 @@ private:
         return same;
     }
     void compact() { elements_.compact(); }
+    void undo(const g_set& delta, g_set& /*replaced*/) {
+        for (const T& x : delta) elements_.erase(x);
+    }
 
     detail::layered_set<T> elements_;
 };
@@ -121,17 +131,20 @@ public:
     /// Adds an element. Has no effect if the element was removed before. Returns: the delta.
     two_phase_set add(T x) {
         two_phase_set delta;
-        delta.added_ = added_.add(std::move(x));
+        if (added_.contains(x)) return delta;
+        delta.added_.insert(x);
         this->record(delta);
+        added_.insert(std::move(x));
         return delta;
     }
 
     /// Removes an element for ever, if it is there. Returns: the delta.
     two_phase_set remove(const T& x) {
         two_phase_set delta;
-        if (!added_.contains(x)) return delta;
-        delta.removed_ = removed_.add(x);
+        if (!contains(x)) return delta;
+        delta.removed_.insert(x);
         this->record(delta);
+        removed_.insert(x);
         return delta;
     }
 
@@ -192,6 +205,10 @@ private:
     void compact() {
         detail::container_access::compact(added_);
         detail::container_access::compact(removed_);
+    }
+    void undo(const two_phase_set& delta, two_phase_set& replaced) {
+        added_.undo(delta.added_, replaced.added_);
+        removed_.undo(delta.removed_, replaced.removed_);
     }
 
     struct cursor {

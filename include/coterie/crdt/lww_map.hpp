@@ -227,6 +227,26 @@ private:
         alive_ += count;
     }
 
+    void keep_replaced(const lww_map& delta, detail::journal<lww_map>& done) const {
+        for (const held_row& x : delta.rows_) {
+            const held_row* const old = rows_.find(key_of()(x));
+            const bool is_first_change = done.delta.rows_.find(key_of()(x)) == nullptr;
+            if (old != nullptr && is_first_change) done.replaced.put(*old);
+        }
+    }
+    void undo(const lww_map& delta, lww_map& replaced) {
+        for (const held_row& x : delta.rows_) {
+            const Key& key = key_of()(x);
+            const held_row* const present = std::as_const(rows_).find(key);
+            const held_row* const old = replaced.rows_.find(key);
+            // After an exception a row may be unchanged and still shared, so that a write would copy it.
+            if (present == nullptr || !is_news(*present, old)) continue;
+            alive_ -= count_of(*present);
+            rows_.erase(key);
+            if (std::optional<held_row> back = replaced.rows_.take(key)) put(*std::move(back));
+        }
+    }
+
     lww_map write(row x) {
         lww_map delta;
         delta.put(x);

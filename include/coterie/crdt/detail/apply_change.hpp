@@ -15,42 +15,58 @@
 
 namespace coterie::inline v0::crdt::detail {
 
-/// Restores a value from a copy, unless the change succeeded.
+/// Compares a value with a copy. Unless `keep` is called, its end restores that copy.
 template <class Value>
-struct rollback {
-    explicit rollback(Value& v) : value(&v), before(v) {}
+class rollback {
+public:
+    explicit rollback(Value& value) : value_(&value), before_(value) {}
     rollback(const rollback&) = delete;
     rollback& operator=(const rollback&) = delete;
     ~rollback() {
-        if (value != nullptr) *value = std::move(before);
+        if (!is_kept_) *value_ = std::move(before_);
     }
-    Value* value;
-    Value before;
+
+    /// Returns the delta of all that was done.
+    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
+        // A replica only grows, so what was taken away comes back.
+        if (!(before_ <= *value_)) value_->merge(before_);
+        return value_->delta_since(before_);
+    }
+
+    void keep() noexcept { is_kept_ = true; }
+
+private:
+    Value* value_;
+    Value before_;
+    bool is_kept_ = false;
 };
 
-/// Calls `f(value)`. Returns: the delta, or the error of f. A value with a journal then keeps what f has changed.
+/// Chooses the class that tracks the changes of a type. Each has the interface of `rollback`.
+template <class Value>
+struct transaction_for {
+    using type = rollback<Value>;
+};
+template <lendable Value>
+struct transaction_for<Value> {
+    using type = lending<Value>;
+};
+template <has_journal Value>
+struct transaction_for<Value> {
+    using type = journaling<Value>;
+};
+
+template <class Value>
+using transaction = typename transaction_for<Value>::type;
+
+/// Calls `f(value)` within the transaction of that value. Returns: the delta, or the error of f.
 template <delta_lattice Value, class F>
-std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
-    const auto call = [&] {
-        return call_change(f, value, [&value](const Value& returned) { value.merge(returned); });
-    };
+std::expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
     if constexpr (lendable<Value>) {
-        lending<Value> work(value);
-        auto delta = work.call(f);
-        if (delta.has_value()) work.keep();
-        return delta;
-    } else if constexpr (has_journal<Value>) {
-        journaling<Value> work(value);
-        if (const auto error = call()) return std::unexpected(*error);
-        return work.finish();
+        return work.call(f);
     } else {
-        rollback<Value> work(value);
-        if (const auto error = call()) return std::unexpected(*error);
-        // A replica only grows, so what f took away comes back.
-        if (!(work.before <= value)) value.merge(work.before);
-        Value delta = value.delta_since(work.before);
-        work.value = nullptr;
-        return delta;
+        const auto merge = [&value](const Value& returned) { value.merge(returned); };
+        if (const auto error = call_change(f, value, merge)) return std::unexpected(*error);
+        return work.finish();
     }
 }
 

@@ -309,14 +309,8 @@ public:
         return finish(returned);
     }
 
-    /// What was done stays.
-    void keep() noexcept { is_kept_ = true; }
-
-    /// What was done.
-    [[nodiscard]] auto& log() noexcept { return log_; }
-
-private:
-    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned) {
+    /// Merges a value that the function has returned. Returns: the delta of all that was done, or an error.
+    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
             // A replica only grows, so an assignment counts as a merge.
@@ -335,6 +329,13 @@ private:
         return delta;
     }
 
+    /// What was done stays.
+    void keep() noexcept { is_kept_ = true; }
+
+    /// What was done.
+    [[nodiscard]] auto& log() noexcept { return log_; }
+
+private:
     Value* value_;
     causal_access::log_of<Value> log_;
     bool is_kept_ = false;

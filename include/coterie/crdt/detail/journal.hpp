@@ -1,23 +1,68 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Records the deltas of a container without dots while a user's function changes it. A comparison with a copy would
-// give the same delta, but would cost the size of the container for each update.
+// Records the deltas of a container without dots while a user's function changes it, and can undo them. A comparison
+// with a copy would do the same, but would cost the size of the container for each update.
 
 #include <concepts>
+#include <expected>
 #include <optional>
 #include <utility>
 
-#include <coterie/core/detail/platform.hpp>
+#include <coterie/crdt/error.hpp>
 
 namespace coterie::inline v0::crdt::detail {
 
 /// What was done to a value.
 template <class Value>
 struct journal {
+    /// What is new. It is recorded before the change, so after an exception the value may lack some of it.
     Value delta;
+    /// The rows that `delta` has overwritten.
+    Value replaced;
     /// The value before it was first assigned to or moved from, since these calls have no delta.
     std::optional<Value> before;
+    /// The deltas since then. They need not be new to `before`, so an undo must not take them out of it.
+    Value later;
+};
+
+template <class Derived>
+class journaled;
+
+/// A container that can have a journal.
+template <class Value>
+concept has_journal = std::derived_from<Value, journaled<Value>>;
+
+/// The private functions of such containers.
+struct container_access {
+    /// Returns an equal value. A large container shares its elements with it, until either changes.
+    template <class Value>
+    [[nodiscard]] static Value share(const Value& value) {
+        if constexpr (has_journal<Value>) {
+            return value.share();
+        } else {
+            return value;
+        }
+    }
+
+    /// Makes later shares of a value cheaper, if it has a way to. The value stays equal.
+    template <class Value>
+    static void compact(Value& value) {
+        if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
+    }
+
+    /// Notes the rows that a delta is about to overwrite, if the type overwrites any.
+    template <class Value>
+    static void keep_replaced(const Value& value, const Value& delta, journal<Value>& done) {
+        if constexpr (requires { value.keep_replaced(delta, done); })
+            value.keep_replaced(delta, done);
+    }
+
+    /// Takes a delta out of a value, and moves back the rows that it had overwritten. It copies no element.
+    template <class Value>
+    static void undo(Value& value, const Value& delta, Value& replaced) {
+        value.undo(delta, replaced);
+    }
 };
 
 /// The base of a value that can have a journal. Copies do not have it.
@@ -49,7 +94,10 @@ private:
     journaled(journaled&& other) noexcept { other.keep_whole(); }
 
     void record(const Derived& delta) {
-        if (journal_ != nullptr) journal_->delta.merge(delta);
+        if (journal_ == nullptr) return;
+        if (journal_->before.has_value()) return journal_->later.merge(delta);
+        container_access::keep_replaced(static_cast<const Derived&>(*this), delta, *journal_);
+        journal_->delta.merge(delta);
     }
     /// Records what `other` adds to the value. Call it before the merge.
     void record_merge(const Derived& other) {
@@ -63,30 +111,7 @@ private:
     journal<Derived>* journal_ = nullptr;
 };
 
-/// A container that can have a journal.
-template <class Value>
-concept has_journal = std::derived_from<Value, journaled<Value>>;
-
-/// The private functions of such containers.
-struct container_access {
-    /// Returns an equal value. A large container shares its elements with it, until either changes.
-    template <class Value>
-    [[nodiscard]] static Value share(const Value& value) {
-        if constexpr (has_journal<Value>) {
-            return value.share();
-        } else {
-            return value;
-        }
-    }
-
-    /// Makes later shares of a value cheaper, if it has a way to. The value stays equal.
-    template <class Value>
-    static void compact(Value& value) {
-        if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
-    }
-};
-
-/// Gives a value a journal, until this ends.
+/// Gives a value a journal. Unless `keep` is called, its end undoes what was done to the value.
 template <class Value>
 class journaling {
 public:
@@ -96,21 +121,26 @@ public:
     ~journaling() {
         value_->journal_ = nullptr;
         if (journal_.before.has_value()) *value_ = std::move(*journal_.before);
+        if (!is_kept_) container_access::undo(*value_, journal_.delta, journal_.replaced);
     }
 
     /// Returns the delta of all that was done. An assignment counts as a merge, since a replica only grows.
-    [[nodiscard]] Value finish() {
-        value_->journal_ = nullptr;
+    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
         if (journal_.before.has_value()) {
-            journal_.delta.merge(value_->delta_since(*journal_.before));
-            journal_.before->merge(journal_.delta);
+            journal_.later.merge(value_->delta_since(*journal_.before));
+            *value_ = std::move(*journal_.before);
+            journal_.before.reset();
+            value_->merge(journal_.later);
         }
-        return std::move(journal_.delta);
+        return journal_.delta;
     }
+
+    void keep() noexcept { is_kept_ = true; }
 
 private:
     Value* value_;
     journal<Value> journal_;
+    bool is_kept_ = false;
 };
 
 }  // namespace coterie::inline v0::crdt::detail

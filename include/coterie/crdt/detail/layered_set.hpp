@@ -34,6 +34,11 @@ public:
         if (!more.empty()) layer_for(more.size()).join(std::move(more));
     }
 
+    /// Takes back the insertion of an element, if there was one.
+    void erase(const T& x) {
+        if (!recent_.erase(x)) base_.erase(x);
+    }
+
     /// Returns the elements that `other` lacks.
     [[nodiscard]] layer without(const layered_set& other) const {
         layer rest, recent;
