@@ -5,6 +5,9 @@
 
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>
+#include <coterie/crdt/anti_entropy_options.hpp>
+#include <coterie/crdt/anti_entropy_status.hpp>
+#include <coterie/crdt/basic_anti_entropy.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/error.hpp>

@@ -317,16 +317,42 @@ TEST_CASE(
 
 TEST_CASE("a peer that was silent for too long gets the whole state (horde#90)") {
     network net(pair(), 4);
-    for (std::uint64_t x = 0; x < 20; ++x) {
+    net.deliver_all();
+    for (std::uint64_t x = 0; x < 40; ++x) {
         net.add(0, x);
         net.tick_all();
         net.messages.clear();  // nothing arrives
         CHECK(net.nodes[0].status().buffered <= 4);
     }
+    CHECK(net.nodes[0].status().buffered == 0);
     net.tick_all();
     net.deliver_all();
-    CHECK(net.nodes[1].state().size() == 20);
+    CHECK(net.nodes[0].status().states_sent == 2);
+    CHECK(net.nodes[1].state().size() == 40);
     CHECK(net.agree());
+}
+
+TEST_CASE("peers that respond get no whole state, however many updates a round trip has") {
+    const std::size_t max_deltas = GENERATE(1U, 2U, 3U, 16U);
+    const links_of_nodes triangle{{1, 2}, {0, 2}, {0, 1}};
+    const links_of_nodes chain{{1}, {0, 2}, {1}};
+    for (const links_of_nodes& links : {triangle, chain}) {
+        network net(links, max_deltas);
+        net.deliver_all();
+        for (std::uint64_t x = 0; x < 1000; ++x) {
+            net.add(x % 7 == 0 ? 1 : 0, x);
+            if (x % 50 == 0) net.tick_all();
+            if (x % 200 == 0) net.deliver_all();
+        }
+        for (int round = 0; round < 3; ++round) {
+            net.tick_all();
+            net.deliver_all();
+        }
+        for (const node& n : net.nodes) {
+            CHECK(n.state().size() == 1000);
+            CHECK(n.status().states_sent == n.status().peers);
+        }
+    }
 }
 
 TEST_CASE("a state that is lost again is sent again") {
