@@ -12,6 +12,7 @@
 #include <coterie/crdt/envelope.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/extreme_register.hpp>
+#include <coterie/crdt/fields.hpp>
 #include <coterie/crdt/flag.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/g_set.hpp>

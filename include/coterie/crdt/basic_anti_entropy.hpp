@@ -164,7 +164,9 @@ private:
 
     [[nodiscard]] std::unexpected<error> refuse(error cause) noexcept;
     [[nodiscard]] std::optional<error> fault_of(const peer* sender, const message& m) const;
-    [[nodiscard]] bool has_reused_dot(const State& delta) const;
+    [[nodiscard]] bool has_reused_dot(const State& delta) const {
+        return detail::reused_dots<State>::exist(state_, delta);
+    }
 
     [[nodiscard]] peer* find(const Address& at) {
         for (peer& p : peers_) {

@@ -49,6 +49,25 @@ class lending;
 template <class Value>
 concept lendable = requires { requires Value::is_lendable; };
 
+/// Whether a value may be removed from a map: false where it says `static constexpr bool is_removable = false`.
+template <class Value>
+inline constexpr bool is_removable = true;
+template <class Value>
+    requires requires { Value::is_removable; }
+inline constexpr bool is_removable<Value> = Value::is_removable;
+
+/// Tells whether two states use one dot for different updates, as far as their type can know.
+template <class Value>
+struct reused_dots {
+    [[nodiscard]] static bool exist(const Value& value, const Value& other) {
+        if constexpr (requires { value.find_reused_dot(other); }) {
+            return value.find_reused_dot(other).has_value();
+        } else {
+            return false;
+        }
+    }
+};
+
 }  // namespace detail
 
 }  // namespace coterie::inline v0::crdt

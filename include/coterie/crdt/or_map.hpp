@@ -57,13 +57,6 @@ namespace detail {
 template <class Value, replica_name Replica>
 struct store_for;
 
-/// Whether a value may be removed from a map: false where it says `static constexpr bool is_removable = false`.
-template <class Value>
-inline constexpr bool is_removable = true;
-template <class Value>
-    requires requires { Value::is_removable; }
-inline constexpr bool is_removable<Value> = Value::is_removable;
-
 }  // namespace detail
 
 /// A map of replicated values, where a change wins over a concurrent remove.
@@ -90,7 +83,8 @@ public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::or_map;
 
-    /// Whether keys can be removed. That is false if values are bounded_counters, or maps of them.
+    /// Whether keys can be removed. That is false for bounded_counters, for structs with a counter or a value over
+    /// dots, and for maps of these.
     static constexpr bool is_removable = detail::is_removable<Value>;
 
     // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
@@ -212,7 +206,8 @@ private:
         static_assert(
             is_removable,
             "a bounded_counter cannot be removed from a map: what was taken of it would be "
-            "forgotten, and the same quota spent again");
+            "forgotten, and the same quota spent again. Neither can a struct with a field that "
+            "numbers its updates: use a struct of maps");
         return !this->loan().refuses_change();
     }
 

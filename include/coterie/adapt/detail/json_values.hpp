@@ -222,6 +222,11 @@ template <class Json, v0::detail::library_crdt T>
 void write_json(Json& out, const T& x) {
     if constexpr (v0::detail::crdt_map<T>) {
         write_json_map(out, x);
+    } else if constexpr (v0::detail::crdt_fields<T>) {
+        out = Json::object();
+        v0::detail::for_each_named_field(x, [&out](std::string_view name, const auto& field) {
+            out[std::string(name)] = field;
+        });
     } else if constexpr (v0::detail::crdt_set<T>) {
         out = Json::array();
         for (const auto& member : x) out.emplace_back(member);

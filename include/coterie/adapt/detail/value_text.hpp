@@ -43,7 +43,7 @@ private:
 
 /// A value whose text this header defines.
 template <class T>
-concept library_value = (!library_name<T>.empty()) && !text_form<T> &&
+concept library_value = (!library_name<T>.empty() || crdt_fields<T>) && !text_form<T> &&
                         requires(text_writer& out, const T& x) { put_value_text(out, x); };
 
 /// A type that `to_string`, the formatters and streams print.
@@ -176,6 +176,22 @@ void put_value_text(text_writer& out, const T& x) {
     } else {
         put_element_text(out, content);
     }
+}
+
+template <crdt_fields T>
+void put_value_text(text_writer& out, const T& x) {
+    out("{");
+    const char* separator = "";
+    for_each_named_field(x, [&]<class Field>(std::string_view name, const Field& field) {
+        out(std::exchange(separator, ", "), name, ": ");
+        // The other fields are still useful if one holds a type without a text.
+        if constexpr (printable_part<Field>) {
+            put_element_text(out, field);
+        } else {
+            out("?");
+        }
+    });
+    out("}");
 }
 
 template <library_type<"replication::lattice_value"> T>

@@ -17,7 +17,7 @@ inline constexpr bool is_flat = std::is_trivially_copyable_v<T> && sizeof(T) <= 
 template <>
 inline constexpr bool is_flat<std::string> = true;
 template <template <class...> class Crdt, class... T>
-    requires(Crdt<T...>::type_on_wire < user_wire_type<128>)
+    requires(is_library_template(Crdt<T...>::type_on_wire))
 inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
 
 }  // namespace coterie::inline v0::crdt::detail

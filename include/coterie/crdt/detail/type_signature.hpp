@@ -90,7 +90,8 @@ enum class type_tag : std::uint8_t {
 
 static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
 
-/// Returns the number of template arguments of a CRDT. One of a user has the signature of its codec as its child.
+/// Returns the number of template arguments of a CRDT. A struct, or one of a user, has the signature of its codec
+/// as its child.
 constexpr std::size_t child_count(wire_type type) noexcept {
     using enum wire_type;
     switch (type) {
@@ -102,7 +103,8 @@ constexpr std::size_t child_count(wire_type type) noexcept {
         case max_register:
         case min_register:
         case ew_flag:
-        case dw_flag: return 1;
+        case dw_flag:
+        case fields: return 1;
         case or_set:
         case rw_set:
         case mv_register: return 2;
@@ -261,7 +263,7 @@ void write_codec_signature(writer& w) {
 template <wire_type Type, class L>
 struct crdt_arguments {};
 template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
-    requires(Type < user_wire_type<128> && child_count(Type) == 1 + sizeof...(Rest))
+    requires(is_library_template(Type) && child_count(Type) == 1 + sizeof...(Rest))
 struct crdt_arguments<Type, Crdt<First, Rest...>> {
     template <class... Outer>
     static void write(writer& w) {

@@ -75,15 +75,6 @@ std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error ca
 }
 
 template <delta_lattice State, std::regular Address>
-bool anti_entropy<State, Address>::has_reused_dot(const State& delta) const {
-    if constexpr (requires { state_.find_reused_dot(delta); }) {
-        return state_.find_reused_dot(delta).has_value();
-    } else {
-        return false;
-    }
-}
-
-template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady_time now,
                                             output& out) {
     hear_of(from, m.session, now);
