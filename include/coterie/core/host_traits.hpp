@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include <coterie/core/wire.hpp>
 
@@ -29,6 +30,11 @@ struct host_traits {
     std::uint64_t instance = 0;
     /// The most calls with a timeout that are in flight in one protocol. The host refuses further ones.
     std::size_t max_calls = 65'536;
+    /// The name of the node. It is valid as long as the host.
+    std::string_view node{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    /// Whether the host stores this protocol's records. A protocol with `static constexpr bool needs_storage = false`
+    /// also runs on a host without a directory, and must then ask for no record and no snapshot.
+    bool has_storage = false;
 };
 
 namespace detail {

@@ -165,7 +165,7 @@ private:
     hosted(host& on, std::string name, P p)
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
-    std::expected<void, host_error> recover(any_record_log& log);
+    std::expected<void, host_error> recover();
     void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;

@@ -60,6 +60,8 @@ inline host_traits host::traits_for(std::string_view protocol_name, group_commit
     // A packet begins with the name, its length and two versions. A record begins with one version.
     told.max_message = less(told.max_message, protocol_name.size() + 3);
     if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    told.node = name_;
+    told.has_storage = log != nullptr;
     return told;
 }
 
@@ -73,8 +75,12 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
     group_commit* log = nullptr;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
-        if (!opened.has_value()) return std::unexpected(opened.error());
-        log = new group_commit(*opened);
+        constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
+        if (opened.has_value()) {
+            log = new group_commit(*opened);
+        } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
+            return std::unexpected(opened.error());
+        }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
         host_traits told = traits_for(protocol_name, log);
@@ -88,7 +94,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
     if constexpr (persistent_protocol<P>) {
         // The log holds its directory, so an exception must not leave it open.
         auto recovered =
-            detail::on_exception([&] { return added->recover(log->log()); }, [&] { delete added; });
+            detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
         if (!recovered.has_value()) {
             delete added;
             return std::unexpected(std::move(recovered.error()));

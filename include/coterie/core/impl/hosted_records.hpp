@@ -25,7 +25,9 @@
 namespace coterie::inline v0 {
 
 template <hostable_protocol P>
-std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
+std::expected<void, host_error> hosted<P>::recover() {
+    if (log_ == nullptr) return {};
+    any_record_log& log = log_->log();
     const auto refuse = [](std::string what, const auto& error) {
         error.append_to(what += ": ");
         return std::unexpected(host_error{host_errc::bad_record, std::move(what)});
