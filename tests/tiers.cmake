@@ -103,6 +103,9 @@ set(slow_files
     replication/replicated_map_mistakes
     replication/replicated_map_world
     replication/replication_mistakes
+    replication/replicator_swarm
+    replication/replicator_traffic
+    replication/replicator_types
     replication/requests
     replication/ring_manager
     replication/traffic

@@ -176,7 +176,7 @@ def check_header(header, apart, forwarders):
 # coterie.hpp has all of these modules, and all of core but these headers.
 IN_UMBRELLA = ("id", "causality", "crdt", "quorum", "retry", "core")
 NOT_IN_UMBRELLA = {f"core/{name}.hpp" for name in (
-    "basic_host", "call_error", "callback_slot", "fields", "group_commit", "hash", "host", "host_status", "host_timer",
+    "basic_host", "call_error", "callback_slot", "group_commit", "hash", "host", "host_status", "host_timer",
     "host_traits", "hosted", "record_log")}
 
 

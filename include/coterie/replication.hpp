@@ -7,6 +7,7 @@
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/basic_replica.hpp>
+#include <coterie/replication/basic_replicator.hpp>
 #include <coterie/replication/basic_ring_manager.hpp>
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/clustered_map.hpp>
@@ -14,6 +15,7 @@
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/fingerprint.hpp>
 #include <coterie/replication/fingerprint_tree.hpp>
+#include <coterie/replication/follow_members.hpp>
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/hint_queue.hpp>
 #include <coterie/replication/item_position.hpp>
@@ -38,6 +40,10 @@
 #include <coterie/replication/replica.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/replication_mistake.hpp>
+#include <coterie/replication/replicator.hpp>
+#include <coterie/replication/replicator_calls.hpp>
+#include <coterie/replication/replicator_event.hpp>
+#include <coterie/replication/replicator_options.hpp>
 #include <coterie/replication/request_error.hpp>
 #include <coterie/replication/requirement.hpp>
 #include <coterie/replication/ring_calls.hpp>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/adapt/json.hpp>
+#include <coterie/crdt/fields.hpp>
 
 #include <chrono>
 #include <string>
@@ -47,6 +48,12 @@ using std::chrono::nanoseconds, std::chrono::microseconds, std::chrono::millisec
     std::chrono::seconds, std::chrono::minutes, std::chrono::hours;
 
 namespace {
+
+struct switchboard {
+    crdt::pn_counter<> calls;
+    crdt::dw_flag<> is_open;
+    COTERIE_CRDT_FIELDS(calls, is_open)
+};
 
 using nlohmann::json;
 using tweet_id = id::snowflake<id::layouts::twitter>;
@@ -140,6 +147,7 @@ TEST_CASE("a CRDT gives its value to JSON, and cannot be read from it") {
     CHECK(json(cart).dump() == R"({"apples":-3})");
     CHECK(json(crdt::g_set<int>()).dump() == "[]");
     CHECK(json(crdt::g_set<tweet_id>().add(tweet_id::constant(5))).dump() == R"(["5"])");
+    CHECK(json(switchboard()).dump() == R"({"calls":0,"is_open":true})");
     CHECK(json(crdt::dw_flag<>()).dump() == "true");
     CHECK(json(crdt::lww_register<std::string>()).dump() == "null");
     CHECK(json(crdt::lww_register<std::string>().assign(ann, {}, "a")).dump() == R"("a")");

@@ -15,6 +15,7 @@
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/extreme_register.hpp>
+#include <coterie/crdt/fields.hpp>
 #include <coterie/crdt/flag.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/g_set.hpp>
@@ -128,6 +129,22 @@ crdt::or_map<K, V> change(crdt::or_map<K, V>& s, std::uint64_t r, std::uint64_t 
         s.update(named(r), key, [&](V& value) { return change(value, r, what / 8, x / 3); }));
 }
 
+/// Each field has another kind of transaction.
+struct three_fields {
+    crdt::pn_counter<> count;
+    crdt::or_set<std::string> set;
+    crdt::lww_map<std::string, std::string> map;
+    COTERIE_CRDT_FIELDS(count, set, map)
+};
+
+inline three_fields change(three_fields& s, std::uint64_t r, std::uint64_t what, std::uint64_t x) {
+    three_fields delta;
+    if (what % 3 == 0) delta.count = change(s.count, r, what / 3, x);
+    if (what % 3 == 1) delta.set = change(s.set, r, what / 3, x);
+    if (what % 3 == 2) delta.map = change(s.map, r, what / 3, x);
+    return delta;
+}
+
 /// Calls `f.template operator()<State>(name)` for each type, and some nestings.
 template <class F>
 void for_each_type(F&& f) {
@@ -164,6 +181,7 @@ void for_each_type(F&& f) {
         "or_map<string, or_map<string, bounded_counter>>");
     f.template operator()<or_map<text, or_map<text, or_map<text, g_counter<>>>>>(
         "or_map<string, or_map<string, or_map<string, g_counter>>>");
+    f.template operator()<three_fields>("struct");
 }
 
 }  // namespace coterie::test

@@ -181,5 +181,6 @@ TEST_CASE("replicas converge after any function of an update") {
     using namespace crdt;
     check_all_replicas<g_set<text>, two_phase_set<text>, lww_map<text, text>, pn_counter<>,
                        bounded_counter<>, lww_register<text>, max_register<std::int64_t>,
-                       or_set<text>, rw_set<text>, or_map<text, or_set<text>>>(random);
+                       or_set<text>, rw_set<text>, or_map<text, or_set<text>>, test::three_fields>(
+        random);
 }

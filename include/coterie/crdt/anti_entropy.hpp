@@ -19,7 +19,7 @@
 // New changes go by datagrams. States and repetitions go by the stream, and so do the questions about them: a
 // question that overtakes a large state would cause the state to be sent again. A large state or delta goes in parts.
 //
-// It stores nothing, also on a host with a directory. crdt/replicator.hpp adds storage, replica ids and calls.
+// It stores nothing, also on a host with a directory. replication/replicator.hpp adds storage, replica ids and calls.
 //
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, algorithm 2; Enes,
 // Almeida, Baquero and Leitão, "Efficient Synchronization of State-based CRDTs", arXiv:1803.02750.

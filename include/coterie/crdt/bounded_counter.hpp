@@ -36,6 +36,7 @@ namespace detail {
 
 template <class Replica>
 struct quota_move;
+struct quota_heir;
 
 }  // namespace detail
 
@@ -139,6 +140,7 @@ public:
 
 private:
     friend struct codec<bounded_counter>;
+    friend struct detail::quota_heir;
 
     using move_type = detail::quota_move<Replica>;
 

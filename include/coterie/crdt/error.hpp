@@ -32,6 +32,9 @@ enum class crdt_errc : std::uint8_t {
     /// The function of an update returned a std::error_code or a std::errc that is set. To do: keep that code in a
     /// variable, if you need it.
     function_failed,
+    /// A replicator could not read back what the update wrote: a codec refuses its own value, or the value nests more
+    /// than 1,024 deep. To do: check the value.
+    unreadable_value,
 };
 
 [[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
@@ -44,6 +47,7 @@ enum class crdt_errc : std::uint8_t {
         case crdt_errc::foreign_value: return "value is not from this key of this map";
         case crdt_errc::update_in_progress: return "changed from inside its own update";
         case crdt_errc::function_failed: return "the function of the update returned an error";
+        case crdt_errc::unreadable_value: return "value does not decode from its own encoding";
     }
     return "unknown crdt error";
 }

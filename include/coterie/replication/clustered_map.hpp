@@ -27,10 +27,9 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
-#include <coterie/membership/resolver_event.hpp>
-#include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/replication/detail/watch_members.hpp>
 #include <coterie/replication/replicated_map.hpp>  // IWYU pragma: export
 #include <coterie/replication/ring_manager.hpp>    // IWYU pragma: export
 
@@ -114,7 +113,6 @@ private:
 
     explicit clustered_map(host& node) : node_(&node) {}
     std::expected<void, host_error> follow_members(membership::swim_options options);
-    void on_member(const membership::swim_event& e) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -159,35 +157,14 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 template <class Key, replicated_value Value>
 std::expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
-    constexpr std::string_view name = "members";
-    if (node_->runs<membership::split_brain_resolver>(name)) {
-        auto& resolver = *node_->find<membership::split_brain_resolver>(name);
-        members_ = &resolver.protocol().members();
-        resolver.subscribe([*this](const membership::resolver_event& e) {
-            if (e.what == membership::resolver_event_kind::gossip) on_member(e.gossip);
-        });
-        return {};
-    }
-    if (!node_->runs<membership::swim>(name)) {
-        for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-        const membership::swim_identity self{.name = node_->name(), .address = node_->address()};
-        const auto added = node_->add(name, membership::swim(self, std::move(options)));
-        if (!added.has_value()) return std::unexpected(added.error());
-    }
-    auto& swim = *node_->find<membership::swim>(name);
-    members_ = &swim.protocol().members();
-    swim.subscribe([*this](const membership::swim_event& e) { on_member(e); });
+    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
+    const auto on_verdict = [map = map_](const std::string& name, bool is_up) {
+        map->call([&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up, now); });
+    };
+    const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
+    if (!members.has_value()) return std::unexpected(members.error());
+    members_ = *members;
     return {};
-}
-
-template <class Key, replicated_value Value>
-void clustered_map<Key, Value>::on_member(const membership::swim_event& e) const {
-    using kind = membership::swim_event_kind;
-    const bool is_back = e.what == kind::joined || e.what == kind::restarted;
-    const bool is_gone = e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
-    if (!is_back && !is_gone) return;
-    map_->call(
-        [&](map_type& m, steady_time now, auto&) { m.set_reachable(e.member, is_back, now); });
 }
 
 template <class Key, replicated_value Value>

@@ -20,10 +20,11 @@ template <class Result>
 concept is_optional_error =
     !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
 
-/// A lambda whose parameter is a copy of the value. A deduced `auto&` or `auto&&` does not fit these signatures.
-template <class F, class Result, class Value>
-concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
-                       requires { static_cast<Result (F::*)(Value)>(&F::operator()); };
+/// A lambda whose first parameter is a copy of the value. A deduced `auto&` or `auto&&` does not fit these signatures.
+template <class F, class Result, class... Parameters>
+concept takes_a_copy = requires {
+    static_cast<Result (F::*)(Parameters...) const>(&F::operator());
+} || requires { static_cast<Result (F::*)(Parameters...)>(&F::operator()); };
 
 /// Calls `f(value)`, and `take(returned)` if f returns a value. Returns: the error that f returned.
 template <class Value, class F, class Take>

@@ -57,8 +57,8 @@ concept shareable = counts_of<Value> != 0;
 template <shareable Value>
 struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
-    /// What was counted under 6e15778: one counter that is not empty, or none. An optional would make every share
-    /// much larger.
+    /// What was counted under 6e15778 or by a replicator's lineage: one counter that is not empty, or none. An optional
+    /// would make every share much larger.
     copy_on_write<Value> carried;
 
     /// Sets the carried counter. Requires: there is none.

@@ -4,12 +4,13 @@
 // The deltas of `anti_entropy` that some peer has not acknowledged. A full buffer joins them instead of dropping them.
 // A join is about as large as the state at most, so the memory is bounded at any rate of updates.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
-#include <list>
 #include <optional>
+#include <span>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/detail/platform.hpp>
 
@@ -32,26 +33,28 @@ struct delta_route {
 template <class State, class Address>
 class delta_buffer {
 public:
-    [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+    [[nodiscard]] std::size_t size() const noexcept { return entries_.size() - forgotten_; }
 
     /// Requires: the number is above all earlier ones.
     void append(std::uint64_t number, State delta, delta_route<Address> route) {
         entries_.push_back({number, std::move(delta), std::move(route)});
     }
 
-    void forget_before(std::uint64_t number) noexcept {
-        while (!entries_.empty() && entries_.front().number < number) entries_.pop_front();
+    void forget_before(std::uint64_t number) {
+        forgotten_ = index_of(number);
+        // Erasing moves all other entries, so it waits until they are the smaller part.
+        if (forgotten_ >= size()) erase(0, std::exchange(forgotten_, 0));
     }
 
     /// Returns the join of a peer's deltas from a number on. After `shorten` it may hold earlier ones too.
     [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const Address& peer) const {
         std::optional<State> joined;
-        for (auto e = find(entries_, first); e != entries_.end(); ++e) {
-            if (!e->route.leads_to(peer)) continue;
+        for (const entry& e : std::span(entries_).subspan(index_of(first))) {
+            if (!e.route.leads_to(peer)) continue;
             if (joined.has_value()) {
-                joined->merge(e->delta);
+                joined->merge(e.delta);
             } else {
-                joined = e->delta;
+                joined = e.delta;
             }
         }
         return joined;
@@ -74,31 +77,38 @@ private:
         delta_route<Address> route;
     };
 
-    /// Returns the first entry with at least this number. Callers mostly ask for a recent one.
-    [[nodiscard]] static auto find(auto& entries, std::uint64_t number) {
-        auto e = entries.end();
-        while (e != entries.begin() && std::prev(e)->number >= number) --e;
-        return e;
+    /// Returns the index of the first entry with at least this number.
+    [[nodiscard]] std::size_t index_of(std::uint64_t number) const noexcept {
+        const auto found = std::ranges::lower_bound(entries_, number, {}, &entry::number);
+        return std::max(forgotten_, static_cast<std::size_t>(found - entries_.begin()));
     }
 
-    /// Joins the entries from `first` on into two: those before `boundary`, and the others.
+    /// Joins the entries from the number `first` on into two: those before `boundary`, and the others.
     void join_entries(std::uint64_t first, std::uint64_t boundary) {
-        auto older = find(entries_, first);
-        if (older == entries_.end()) return;
-        for (auto newer = std::next(older); newer != entries_.end(); newer = std::next(older)) {
-            if (older->number < boundary && newer->number >= boundary) {
-                older = newer;
-                continue;
-            }
-            // If the merge throws, both entries are still there.
-            older->delta.merge(newer->delta);
-            older->number = newer->number;
-            if (older->route != newer->route) older->route = {};
-            entries_.erase(newer);
-        }
+        const std::size_t middle = index_of(std::max(first, boundary));
+        join_range(middle, entries_.size());
+        join_range(index_of(first), middle);
     }
 
-    std::list<entry> entries_;
+    /// If a merge throws, all entries are still there.
+    void join_range(std::size_t begin, std::size_t end) {
+        if (begin == end) return;
+        entry& joined = entries_[begin];
+        for (std::size_t i = begin + 1; i < end; ++i) {
+            if (joined.route != entries_[i].route) joined.route = {};
+            joined.delta.merge(entries_[i].delta);
+        }
+        joined.number = entries_[end - 1].number;
+        erase(begin + 1, end);
+    }
+
+    void erase(std::size_t begin, std::size_t end) {
+        entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(begin),
+                       entries_.begin() + static_cast<std::ptrdiff_t>(end));
+    }
+
+    std::vector<entry> entries_;
+    std::size_t forgotten_ = 0;  // entries at the front that wait to be erased
     std::uint64_t first_unjoined_ = 0;
 };
 

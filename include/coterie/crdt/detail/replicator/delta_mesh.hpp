@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Anti-entropy in which one update costs one delta for each peer.
+//
+// `anti_entropy` forwards each delta that it receives, which costs (n - 1)^2 deltas in a full mesh. Here a receiver holds
+// the delta instead, and the writer reports which of its peers have acknowledged it. The receiver relays the delta only
+// to a peer that the writer does not reach, or that has not acknowledged it after `relay_delay`. So an update still
+// gets everywhere in a chain, across a broken link, and after its writer has died.
+//
+// A report covers only the writer's own updates, because only those go to all its peers. Whole states and relayed deltas
+// are second-hand, and whatever is new in them is relayed to all.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <expected>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/crdt/anti_entropy.hpp>
+#include <coterie/crdt/detail/replicator/mesh_message.hpp>
+#include <coterie/crdt/detail/replicator/shared_state.hpp>
+#include <coterie/crdt/lattice.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+template <delta_lattice State>
+class delta_mesh {
+public:
+    using shared = shared_state<State>;
+    using message = mesh_message<State>;
+    /// Its events are the changes that peers have brought.
+    using output = protocol_output<std::string, message, shared>;
+
+    delta_mesh(const std::vector<std::string>& names, const anti_entropy_options& options,
+               std::chrono::nanoseconds relay_delay)
+        : exchange_(0, {}, shared{.is_second_hand = true}, options), relay_delay_(relay_delay) {
+        exchange_.forwards_ = false;
+        for (const std::string& name : names) add_peer(name);
+    }
+
+    /// Requires: no other start of any node has this session; nothing was sent yet.
+    void run_on(std::uint64_t session, std::size_t max_message) {
+        exchange_.session_ = session;
+        std::size_t& part = exchange_.options_.max_part_bytes;
+        part = std::min(part, max_message / 2 + 1);
+    }
+
+    /// Returns the state. Whoever changes it after the start must `publish` the delta.
+    [[nodiscard]] shared& state() noexcept { return exchange_.state_; }
+    [[nodiscard]] const shared& state() const noexcept { return exchange_.state_; }
+
+    /// Sends an own delta to all peers. Returns: the number that a peer confirms when it has it.
+    std::uint64_t publish(shared delta, steady_time now) {
+        enqueue(std::move(delta), {}, now);
+        return exchange_.next_;
+    }
+    /// Relays all that a peer may lack, without waiting for the reports.
+    void relay_all(steady_time now) { relay(steady_time::max(), now); }
+
+    void add_peer(const std::string& name) {
+        exchange_.add_peer(name);
+        links_.try_emplace(name, link{.next_held = end_of_held()});
+    }
+    void remove_peer(const std::string& name) {
+        exchange_.remove_peer(name);
+        links_.erase(name);
+    }
+    [[nodiscard]] bool has_peer(const std::string& name) const { return links_.contains(name); }
+    [[nodiscard]] std::vector<std::string> peers() const {
+        std::vector<std::string> names;
+        names.reserve(links_.size());
+        for (const auto& entry : links_) names.push_back(entry.first);
+        return names;
+    }
+
+    /// Returns whether this node has merged a whole state that a peer sent to this session.
+    [[nodiscard]] bool has_state_of(const std::string& name) const {
+        const auto found = links_.find(name);
+        return found != links_.end() && found->second.has_sent_state;
+    }
+    /// Returns the number that each peer has confirmed, the largest first.
+    [[nodiscard]] std::vector<std::uint64_t> confirmed() const {
+        std::vector<std::uint64_t> numbers;
+        numbers.reserve(links_.size());
+        for (const peer& p : exchange_.peers_) numbers.push_back(confirmed_by(p));
+        std::sort(numbers.rbegin(), numbers.rend());
+        return numbers;
+    }
+
+    std::expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
+                                                   steady_time now, output& out);
+    void tick(steady_time now, output& out);
+    /// Returns `steady_time::max()` if nothing is due.
+    [[nodiscard]] steady_time next_deadline() const noexcept {
+        return std::min(review_at_, exchange_.next_deadline().value_or(steady_time::max()));
+    }
+
+    [[nodiscard]] anti_entropy_status status() const noexcept { return exchange_.status(); }
+    [[nodiscard]] std::uint64_t relayed() const noexcept { return relayed_; }
+
+private:
+    using exchange = anti_entropy<shared, std::string>;
+    using peer = typename exchange::peer;
+
+    struct link {
+        std::uint64_t next_held = 0;  // The peer needs no held delta before this position.
+        std::optional<progress_report> report = std::nullopt;  // its latest
+        bool has_sent_state = false;
+    };
+    struct held_delta {
+        shared delta;
+        std::string sender;
+        std::uint64_t session;  // of the sender
+        std::uint64_t up_to;  // A peer has the delta if it has confirmed this number to the sender.
+        steady_time relay_at;
+    };
+
+    [[nodiscard]] static std::uint64_t confirmed_by(const peer& p) noexcept {
+        return p.lacks_state() ? 0 : p.confirmed;
+    }
+    [[nodiscard]] std::uint64_t end_of_held() const noexcept { return first_held_ + held_.size(); }
+    [[nodiscard]] const held_delta& held_at(std::uint64_t position) const {
+        return held_[static_cast<std::size_t>(position - first_held_)];
+    }
+
+    void enqueue(shared delta, delta_route<std::string> to, steady_time now) {
+        exchange_.make_room();
+        exchange_.buffer(std::move(delta), std::move(to));
+        exchange_.wake(now);
+    }
+    void take_report(link& from, const progress_report& report) const;
+    [[nodiscard]] std::optional<steady_time> relay_time(const held_delta& held,
+                                                        const peer& to) const;
+    void relay(steady_time due_by, steady_time now);
+    void relay_to(const peer& to, std::uint64_t& position, steady_time due_by, steady_time now);
+    [[nodiscard]] progress_report progress() const;
+    void report_progress(output& out);
+    bool request_reports(output& out) const;
+    /// Reports are not acknowledged, so they take the stream. One that is lost all the same costs needless relays.
+    static void send_report(const std::string& to, const progress_report& report, output& out) {
+        out.messages.push_back({.to = to, .message = {.report = report}, .via = channel::stream});
+    }
+    void pass_messages(output& out);
+
+    exchange exchange_;
+    typename exchange::output exchanged_;
+    std::chrono::nanoseconds relay_delay_;
+    std::map<std::string, link> links_;
+    std::deque<held_delta> held_;  // in the order of their arrival
+    std::uint64_t first_held_ = 0;
+    progress_report reported_;
+    steady_time review_at_ = steady_time::max();  // when to relay and to report
+    std::uint64_t relayed_ = 0;
+};
+
+template <delta_lattice State>
+std::expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
+                                                                  const message& m, steady_time now,
+                                                                  output& out) {
+    const peer* const sender = exchange_.find(from);
+    if (sender == nullptr) return exchange_.refuse(anti_entropy_errc::unknown_peer);
+    if (m.report.has_value()) take_report(links_[from], *m.report);
+    if (m.is_request()) send_report(from, progress(), out);
+    if (!m.exchange.has_value()) return {};
+
+    const bool lacked_state = sender->lacks_state();
+    const auto taken = exchange_.receive(from, *m.exchange, now, exchanged_);
+    for (auto& change : exchanged_.events) {
+        held_.push_back({.delta = change.event.delta,
+                         .sender = from,
+                         .session = m.exchange->session,
+                         .up_to = sender->received,
+                         .relay_at = saturating_add(now, relay_delay_)});
+        out.events.push_back(std::move(change.event.delta));
+    }
+    pass_messages(out);
+    // A node that has just started waits for this report, to know that it has caught up.
+    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
+    review_at_ = std::min(review_at_, exchange_.after_interval(now));
+    return taken;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::take_report(link& from, const progress_report& report) const {
+    const auto own = report.confirmed.find(exchange_.session_);
+    if (own != report.confirmed.end() && own->second > 0) from.has_sent_state = true;
+    from.report = report;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::tick(steady_time now, output& out) {
+    if (now >= review_at_) {
+        relay(now, now);
+        report_progress(out);
+        const bool is_pending = request_reports(out) || !held_.empty();
+        review_at_ = is_pending ? exchange_.after_interval(now) : steady_time::max();
+    }
+    exchange_.tick(now, exchanged_);
+    pass_messages(out);
+}
+
+/// Returns when a delta is to be relayed to a peer, or nothing if the peer has it.
+template <delta_lattice State>
+std::optional<steady_time> delta_mesh<State>::relay_time(const held_delta& held,
+                                                         const peer& to) const {
+    constexpr steady_time at_once = steady_time::min();
+    if (held.sender == to.at) return std::nullopt;
+    const auto sender = links_.find(held.sender);
+    if (held.delta.is_second_hand || sender == links_.end() || !to.session.has_value())
+        return at_once;
+
+    const std::optional<progress_report>& report = sender->second.report;
+    if (!report.has_value() || report->session != held.session) return held.relay_at;
+    const auto confirmed = report->confirmed.find(*to.session);
+    if (confirmed == report->confirmed.end()) return at_once;
+    if (confirmed->second < held.up_to) return held.relay_at;
+    return std::nullopt;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::relay(steady_time due_by, steady_time now) {
+    std::uint64_t first_needed = end_of_held();
+    for (const peer& p : exchange_.peers_) {
+        std::uint64_t& position = links_[p.at].next_held;
+        // The whole state that it is going to get has all held deltas.
+        if (!p.is_state_sent()) position = end_of_held();
+        relay_to(p, position, due_by, now);
+        first_needed = std::min(first_needed, position);
+    }
+    for (; first_held_ < first_needed; ++first_held_) held_.pop_front();
+}
+
+/// A delta that is due takes all earlier ones with it, so a relay never reorders the updates of a writer.
+template <delta_lattice State>
+void delta_mesh<State>::relay_to(const peer& to, std::uint64_t& position, steady_time due_by,
+                                 steady_time now) {
+    std::uint64_t end_of_due = end_of_held();
+    for (; end_of_due > position; --end_of_due) {
+        const std::optional<steady_time> time = relay_time(held_at(end_of_due - 1), to);
+        if (time.has_value() && *time <= due_by) break;
+    }
+    if (position < end_of_due) {
+        shared missing{.is_second_hand = true};
+        for (; position < end_of_due; ++position) {
+            if (relay_time(held_at(position), to).has_value())
+                missing.merge(held_at(position).delta);
+        }
+        enqueue(std::move(missing), {.only = to.at}, now);
+        ++relayed_;
+    }
+    while (position < end_of_held() && !relay_time(held_at(position), to).has_value()) ++position;
+}
+
+/// A silent peer is left out, so that the others relay to it without a delay.
+template <delta_lattice State>
+progress_report delta_mesh<State>::progress() const {
+    progress_report report;
+    report.session = exchange_.session_;
+    for (const peer& p : exchange_.peers_) {
+        if (p.session.has_value() && !p.is_silent()) report.confirmed[*p.session] = confirmed_by(p);
+    }
+    return report;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::report_progress(output& out) {
+    progress_report report = progress();
+    if (report == reported_) return;
+    for (const peer& p : exchange_.peers_) {
+        if (!p.lacks_state() && !p.is_silent()) send_report(p.at, report, out);
+    }
+    reported_ = std::move(report);
+}
+
+/// Asks again for the reports that `has_state_of` needs, since an idle peer sends no other. Returns: whether any is missing.
+template <delta_lattice State>
+bool delta_mesh<State>::request_reports(output& out) const {
+    bool is_any_missing = false;
+    for (const peer& p : exchange_.peers_) {
+        if (p.lacks_state() || has_state_of(p.at)) continue;
+        out.messages.push_back({.to = p.at, .message = {}});
+        is_any_missing = true;
+    }
+    return is_any_missing;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::pass_messages(output& out) {
+    for (auto& m : exchanged_.messages)
+        out.messages.push_back(
+            {.to = std::move(m.to), .message = {.exchange = std::move(m.message)}, .via = m.via});
+    exchanged_.clear();
+}
+
+}  // namespace coterie::inline v0::crdt::detail

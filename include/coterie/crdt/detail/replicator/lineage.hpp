@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The name under which the starts of one node continue their totals in maps of counters.
+//
+// Each start has a new replica id, and would add a share to each counter that it updates. So its shares carry a running
+// total under the name of its lineage instead (take_over.hpp), and replace those of the earlier starts. Totals of one
+// name are joined by their maximum. Nothing is ever counted twice, but a start that continued an outdated total would
+// hide some increments. A start therefore owns its lineage only once it knows that its directory is current.
+//
+// Each write under a lineage raises the lineage's version, and is durable before it is sent. So if a peer ever brings a
+// later version, the directory is a backup or a copy, and the node begins a new lineage. The witnesses are all nodes that
+// were peers during the lineage, since any write has left through one of them. A start owns the lineage when it has merged
+// the state of each witness. Until then it counts under its own id.
+//
+// No witness can tell a crash from a copy whose original runs on in a partition. So a lineage has two totals, and
+// successive owners take turns on them. The original then goes on in one total and the copy in the other, and both count.
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/bits.hpp>
+#include <coterie/crdt/detail/count_shares.hpp>
+#include <coterie/crdt/g_counter.hpp>
+
+namespace coterie::inline v0::crdt::detail {
+
+/// What the log keeps of a lineage.
+struct stored_lineage {
+    causality::replica_id name;
+    std::vector<std::string> witnesses;  // sorted
+};
+
+class lineage {
+public:
+    [[nodiscard]] const stored_lineage& stored() const noexcept { return stored_; }
+    [[nodiscard]] const causality::replica_id& name() const noexcept { return stored_.name; }
+    /// Returns the name of the second total. Its version counts the starts that have taken the lineage over.
+    [[nodiscard]] causality::replica_id second_name() const noexcept {
+        return {name().id, name().incarnation + 1};
+    }
+    /// Returns the name of the total that the latest owner counts in.
+    [[nodiscard]] causality::replica_id active_name(const g_counter<>& versions) const {
+        return versions.value_of(second_name()) % 2 == 0 ? name() : second_name();
+    }
+    /// Returns whether a counter has anything under either name.
+    template <class Counter>
+    [[nodiscard]] bool appears_in(const Counter& counter) const {
+        return std::ranges::any_of(counter_access::tables(counter), [this](const auto* table) {
+            return table->at(name()) > 0 || table->at(second_name()) > 0;
+        });
+    }
+
+    [[nodiscard]] bool is_owned() const noexcept { return is_owned_; }
+
+    /// Returns whether this start has yet to store it.
+    [[nodiscard]] bool is_changed() const noexcept { return is_changed_; }
+    void mark_stored() noexcept { is_changed_ = false; }
+
+    /// Begins a start whose replica id is `me`.
+    void begin(stored_lineage stored, const causality::replica_id& me) {
+        last_name_ = me;
+        // A directory that was copied from a node of another name gives no claim to that node's lineage.
+        if (stored.name.id != me.id) return renew();
+        stored_ = std::move(stored);
+    }
+
+    /// Requires: the state of each witness was merged.
+    void own() noexcept { is_owned_ = true; }
+
+    /// Begins a new lineage. Nobody else knows its name, so this start owns it at once.
+    void renew() noexcept {
+        last_name_.incarnation = coterie::detail::mix64(last_name_.incarnation + 1);
+        stored_.name = last_name_;
+        is_owned_ = true;
+        is_changed_ = true;
+    }
+
+    void add_witness(const std::string& peer) {
+        const auto place = std::ranges::lower_bound(stored_.witnesses, peer);
+        if (place != stored_.witnesses.end() && *place == peer) return;
+        stored_.witnesses.insert(place, peer);
+        is_changed_ = true;
+    }
+
+    /// Gives up on the witnesses that are no peers any more, and with them on the lineage that they have seen.
+    /// Requires: the peers are sorted.
+    void forget_witnesses_but(std::vector<std::string> peers) {
+        if (peers == stored_.witnesses) return;
+        stored_.witnesses = std::move(peers);
+        renew();
+    }
+
+private:
+    stored_lineage stored_;
+    causality::replica_id last_name_;
+    bool is_owned_ = false;
+    bool is_changed_ = true;
+};
+
+}  // namespace coterie::inline v0::crdt::detail

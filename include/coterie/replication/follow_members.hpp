@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Takes the peers of a `replication::replicator` from SWIM, for clusters whose nodes come and go.
+//
+//   auto& shared = *node.add("visits", replication::replicator<visits>()).value();
+//   replication::follow_members(node, shared).value();
+//
+// A member that has failed or left is no peer any more. If it returns, both sides exchange their whole states, so no
+// update of either is lost.
+
+#include <algorithm>
+#include <expected>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/host.hpp>
+#include <coterie/membership/member_list.hpp>
+#include <coterie/membership/swim_options.hpp>  // IWYU pragma: export
+#include <coterie/replication/detail/watch_members.hpp>
+#include <coterie/replication/replicator.hpp>  // IWYU pragma: export
+
+namespace coterie::inline v0::replication {
+
+/// Makes each live member of the cluster a peer of a replicator, for the life of the host. Call it right after `add`.
+///
+/// It shares a `swim` or `split_brain_resolver` that the host runs as "members", and otherwise adds a `swim` with these
+/// options. The peers that the replicator has already stay peers, and are that SWIM's contacts too.
+/// Errors: name_taken if another protocol is called "members". Requires: every member runs this replicator.
+template <class State>
+[[nodiscard]] std::expected<void, host_error> follow_members(
+    host& node, hosted<replicator<State>>& replica, membership::swim_options options = {}) {
+    const std::vector<std::string> listed = replica.protocol().peers();
+    options.contacts.insert(options.contacts.end(), listed.begin(), listed.end());
+    const auto on_verdict = [&replica, listed](const std::string& name, bool is_up) {
+        if (is_up) {
+            replica.add_peer(name);
+        } else if (std::ranges::find(listed, name) == listed.end()) {
+            replica.remove_peer(name);
+        }
+    };
+    const auto members = detail::watch_members(node, std::move(options), on_verdict);
+    if (!members.has_value()) return std::unexpected(members.error());
+    // This node is among the members, which tells the replicator to expect further peers.
+    for (const membership::member member : **members)
+        on_verdict(std::string(member.name()), is_up(member.state()));
+    return {};
+}
+
+}  // namespace coterie::inline v0::replication

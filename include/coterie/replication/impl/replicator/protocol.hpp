@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How a `replicator` recovers, starts, and exchanges messages. replication/replicator.hpp includes this header.
+
+#include <algorithm>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/core/host_traits.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/crdt/lattice.hpp>
+#include <coterie/replication/basic_replicator.hpp>
+
+namespace coterie::inline v0::replication {
+
+template <crdt::delta_lattice State>
+void replicator<State>::run_on(const host_traits& host) {
+    name_ = host.node;
+    me_ = {.id = hash_of(hash_key(), name_), .incarnation = host.boot};
+    // A boot number is unique only among the starts of one node.
+    mesh_.run_on(hash_of(hash_key(), me_.id, me_.incarnation), host.max_message);
+    mesh_.remove_peer(name_);
+    if (host.has_storage && options_.is_durable)
+        log_.emplace(host.max_record, options_.snapshot_after_bytes);
+}
+
+template <crdt::delta_lattice State>
+std::expected<void, std::string> replicator<State>::restore(persist_token token,
+                                                            const snapshot& stored) {
+    if (!log_.has_value()) return {};
+    return log_->read(token, stored, /*is_snapshot=*/true, mesh_.state(), recovered_);
+}
+
+template <crdt::delta_lattice State>
+std::expected<void, std::string> replicator<State>::replay(persist_token token,
+                                                           const record& stored) {
+    if (!log_.has_value()) return {};
+    return log_->read(token, stored, /*is_snapshot=*/false, mesh_.state(), recovered_);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::start(steady_time now, output& /*out*/) {
+    COTERIE_ASSERT(!name_.empty() && "call run_on with the node's name and boot number first");
+    durable_ = last_token();
+    drafts_until_ = saturating_add(now, options_.catch_up_time);
+    forget_witnesses_at_ = saturating_add(now, witness_timeout);
+    begin_lineage();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::add_peer(const std::string& name) {
+    are_peers_fixed_ = false;
+    if (name == name_ || mesh_.has_peer(name)) return;
+    mesh_.add_peer(name);
+    are_peers_changed_ = true;
+    if constexpr (needs_witnesses) {
+        lineage_.add_witness(name);
+        if (lineage_.stored().witnesses.size() > most_witnesses)
+            lineage_.forget_witnesses_but(peers());
+    }
+}
+
+template <crdt::delta_lattice State>
+std::expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::string& from,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        output& out) {
+    const auto taken = mesh_.receive(from, m, now, from_mesh_);
+    take_changes(out);
+    pass_messages(out);
+    if (m.report.has_value()) catch_up(now, out);
+    acknowledge(out);
+    return taken;
+}
+
+/// Stores and announces what a message has brought.
+template <crdt::delta_lattice State>
+void replicator<State>::take_changes(output& out) {
+    // A node without a log learns its lineage's version from its peers, until it owns the lineage.
+    const bool knows_version = log_.has_value() || lineage_.is_owned();
+    // This comes first for all changes, since a snapshot after the first would have them all.
+    for (const auto& change : from_mesh_.events) {
+        if (knows_version && lineage_.appears_in(change.event.versions)) lineage_.renew();
+        if (draft_.has_value()) draft_->state.merge(change.event);
+    }
+    for (auto& change : from_mesh_.events) {
+        store(change.event, out);
+        if (change.event.value != State()) tell({.delta = std::move(change.event.value)}, out);
+    }
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::tick(steady_time now, output& out) {
+    has_ticked_ = true;
+    catch_up(now, out);
+    if (!may_send()) return;
+    mesh_.tick(now, from_mesh_);
+    pass_messages(out);
+    token_of_tick_ = last_token();
+}
+
+/// Each message waits for all records. So an acknowledgement means that a delta is durable, no peer has more of this
+/// node's updates than its disk has, and a witness is stored before it gets any.
+template <crdt::delta_lattice State>
+void replicator<State>::pass_messages(output& out) {
+    if (lineage_.is_changed()) store(shared(), out);
+    for (auto& m : from_mesh_.messages) {
+        m.after = last_token();
+        out.messages.push_back(std::move(m));
+    }
+    from_mesh_.clear();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::store(const shared& delta, output& out) {
+    if (log_.has_value()) log_->append(delta, mesh_.state(), lineage_, out);
+    lineage_.mark_stored();
+}
+
+template <crdt::delta_lattice State>
+std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
+    if (!has_ticked_) return steady_time::min();
+    steady_time due = may_send() ? mesh_.next_deadline() : steady_time::max();
+    if (draft_.has_value()) due = std::min(due, drafts_until_);
+    if (!is_caught_up_) due = std::min(due, forget_witnesses_at_);
+    if (due == steady_time::max()) return std::nullopt;
+    return due;
+}
+
+template <crdt::delta_lattice State>
+replicator_status replicator<State>::status() const noexcept {
+    return {.is_durable = log_.has_value(),
+            .is_caught_up = is_caught_up_,
+            .updates = last_update_,
+            .waiting = waiting_.size(),
+            .relayed = mesh_.relayed(),
+            .snapshots = log_.has_value() ? log_->snapshots() : 0,
+            .exchange = mesh_.status()};
+}
+
+}  // namespace coterie::inline v0::replication

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What a program can call on a hosted `replicator`, and on a handle for other threads. replication/replicator.hpp includes this
+// header.
+
+#include <concepts>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
+#include <coterie/replication/detail/replicator/call_objects.hpp>
+#include <coterie/replication/replicator_event.hpp>
+#include <coterie/replication/replicator_options.hpp>
+
+namespace coterie::inline v0::replication {
+
+/// The calls that `replicator<State>` has on a host and on a handle.
+///
+/// `token` is a callback, or on a handle any Asio completion token. It gets a `call_result<Value, crdt::crdt_errc>`.
+template <class Front, class State>
+class replicator_calls : public coterie::detail::call_front<Front> {
+public:
+    /// Calls `change(state, me)` on the host's thread, and replicates all that it did. `me` is the replica id to use.
+    ///
+    /// The call completes once the update is durable here, and on as many replicas as the options ask for. If `change`
+    /// returns an error or throws, nothing has changed. An update that times out is not undone.
+    template <class Change, class Token>
+    auto update(Change change, saturated_nanoseconds timeout, Token&& token) const {
+        return update(std::move(change), update_options(), timeout, std::forward<Token>(token));
+    }
+    /// \copydoc update
+    template <class Change, class Token>
+    auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
+                Token&& token) const {
+        return this->make_call(detail::update_call<Change>(std::move(change), options, timeout),
+                               timeout, std::forward<Token>(token));
+    }
+
+    /// Calls `query(state)` on the host's thread, and completes with a copy of its result. It asks no peer.
+    template <class Query, class Token>
+    auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::read_call<State, Query>(std::move(query)), timeout,
+                               std::forward<Token>(token));
+    }
+
+protected:
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
+        const replicator_event<State>& e) {
+        if (e.acknowledged == 0) return std::nullopt;
+        return {{.first = e.acknowledged, .last = e.acknowledged}};
+    }
+};
+
+/// The functions that `hosted<replicator<State>>` has beside its calls. Thread safety: that of the host.
+template <class Hosted, class State>
+class replicator_requests : public replicator_calls<Hosted, State> {
+public:
+    /// Returns the value of this replica.
+    [[nodiscard]] const State& state() const noexcept {
+        return static_cast<const Hosted&>(*this).protocol().state();
+    }
+
+    /// Adds a subscriber for the life of the host: `listener(state)` or `listener(state, delta)`.
+    ///
+    /// It is called for each change by any node, once that is durable here. `state` may have later changes too.
+    template <class Listener>
+    void on_change(Listener listener) {
+        self().subscribe(
+            [this, listener = std::move(listener)](const replicator_event<State>& e) mutable {
+                if (!e.delta.has_value()) return;
+                if constexpr (std::invocable<Listener&, const State&, const State&>) {
+                    listener(state(), *e.delta);
+                } else {
+                    listener(state());
+                }
+            });
+    }
+
+    /// Adds a peer, which must add this node too. Does nothing if it is one.
+    void add_peer(const std::string& name) {
+        self().call([&name](auto& replica, steady_time, auto&) { replica.add_peer(name); });
+    }
+    /// Removes a peer. Its updates stay in the value, and it may be added again at any time.
+    void remove_peer(const std::string& name) {
+        self().call([&name](auto& replica, steady_time, auto&) { replica.remove_peer(name); });
+    }
+
+private:
+    [[nodiscard]] Hosted& self() noexcept { return static_cast<Hosted&>(*this); }
+};
+
+}  // namespace coterie::inline v0::replication

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The events and counters of `replicator` (replication/replicator.hpp).
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <coterie/core/status_text.hpp>
+#include <coterie/crdt/anti_entropy_status.hpp>  // IWYU pragma: export
+
+namespace coterie::inline v0::replication {
+
+/// An event of a replicator: a change of the value, or the acknowledgement of an update.
+template <class State>
+struct replicator_event {
+    /// The change, by this node or another one. It is durable here.
+    std::optional<State> delta = std::nullopt;
+    /// The number of the update that enough replicas have, or 0.
+    std::uint64_t acknowledged = 0;
+
+    friend bool operator==(const replicator_event&, const replicator_event&) = default;
+};
+
+/// The state of a replicator and its counters since the start, for monitoring.
+struct replicator_status {
+    bool is_durable = false;  ///< whether this node stores the value
+    /// whether it has merged the state of each peer since its start, and has taken over from earlier starts
+    bool is_caught_up = false;
+    std::uint64_t updates = 0;  ///< updates that this node has applied
+    std::uint64_t waiting = 0;  ///< updates that wait for other replicas, or for the takeover
+    std::uint64_t relayed = 0;  ///< deltas that this node has passed on for other writers
+    std::uint64_t snapshots = 0;
+    crdt::anti_entropy_status exchange;  ///< peers and messages
+
+    /// Appends a line of name=value pairs.
+    void append_to(std::string& out) const {
+        append_field(out, "is_durable", is_durable);
+        append_field(out, "is_caught_up", is_caught_up);
+        append_field(out, "updates", updates);
+        append_field(out, "waiting", waiting);
+        append_field(out, "relayed", relayed);
+        append_field(out, "snapshots", snapshots);
+        exchange.append_to(out);
+    }
+
+    friend bool operator==(const replicator_status&, const replicator_status&) = default;
+};
+
+}  // namespace coterie::inline v0::replication

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The options of `replicator` (replication/replicator.hpp), and of its updates.
+
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include <coterie/crdt/anti_entropy_options.hpp>  // IWYU pragma: export
+
+namespace coterie::inline v0::replication {
+
+/// The options of a replicator. Most programs set only `peers`.
+struct replicator_options {
+    /// The names of the nodes that this one exchanges updates with. They must list this one too. The node's own name
+    /// is ignored, so all nodes can have the same list.
+    std::vector<std::string> peers{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    /// Whether the value is stored, if the host has a directory. False: nothing there is used or written.
+    bool is_durable = true;
+    /// Whether a start takes over from the node's earlier starts: their shares in maps of counters, and their quota in
+    /// bounded counters. False: each start adds shares, and begins without quota.
+    bool takes_over = true;
+    /// How long after a start updates may wait until the node has caught up with its peers, but no more than half of
+    /// their timeout. It concerns only a value with a map of counters. Requires: >= 0.
+    std::chrono::nanoseconds catch_up_time = std::chrono::seconds(1);
+    /// How long a writer has to bring its delta to all peers, before those that have it relay it. Requires: >= 0.
+    std::chrono::nanoseconds relay_delay = std::chrono::seconds(1);
+    /// A snapshot replaces the log when that has this many bytes, and as many as the last snapshot.
+    std::size_t snapshot_after_bytes = std::size_t{1} << 20;
+    /// The intervals and limits of the exchange with each peer.
+    crdt::anti_entropy_options
+        exchange{};  // NOLINT(readability-redundant-member-init): or g++ warns
+
+    /// Returns the first option with an invalid value and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        for (const std::string& name : peers) {
+            if (name.empty()) return "peers: expected no empty name";
+        }
+        if (catch_up_time.count() < 0) return "catch_up_time: expected at least 0";
+        if (relay_delay.count() < 0) return "relay_delay: expected at least 0";
+        return exchange.find_bad();
+    }
+};
+
+/// The options of one update.
+struct update_options {
+    /// How many replicas must have the update before it is acknowledged: this one, and so many less one of its peers.
+    /// 0 counts as 1.
+    std::size_t replicas = 1;
+
+    /// Returns null: every value of these options is valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+}  // namespace coterie::inline v0::replication

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// A replicator of users' own types, and the bytes that it stores and sends.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <expected>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/causality/replica_id.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/protocol.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/crdt/bounded_counter.hpp>
+#include <coterie/crdt/fields.hpp>
+#include <coterie/crdt/or_map.hpp>
+#include <coterie/crdt/pn_counter.hpp>
+#include <coterie/replication/follow_members.hpp>
+#include <coterie/replication/replicator.hpp>
+#include <coterie/sim/disk.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/world.hpp>
+
+#include "core/bytes.hpp"
+#include "replication/replicator_cluster.hpp"
+#include "support/catch.hpp"
+#include "support/golden.hpp"
+
+using namespace coterie;
+using causality::replica_id;
+using test::shop;
+
+namespace {
+
+/// A CRDT of a user, whose decoder refuses some values.
+struct last_word {
+    std::string word;
+
+    void merge(const last_word& other) { word = std::max(word, other.word); }
+    [[nodiscard]] last_word delta_since(const last_word& /*other*/) const { return *this; }
+    friend bool operator<=(const last_word& a, const last_word& b) { return a.word <= b.word; }
+    friend bool operator==(const last_word&, const last_word&) = default;
+};
+
+struct earlier_shop {
+    crdt::pn_counter<> visits;
+    COTERIE_CRDT_FIELDS(visits)
+};
+
+struct nested_maps {
+    crdt::or_map<int, crdt::or_map<int, crdt::pn_counter<>>> views;
+    crdt::or_map<int, crdt::bounded_counter<>> seats;
+    COTERIE_CRDT_FIELDS(views, seats)
+};
+
+using shop_replicator = replication::replicator<shop>;
+
+/// Starts a replicator without a host. It has stored its first record.
+shop_replicator started(std::size_t max_record, shop_replicator::output& out) {
+    shop_replicator replica({.peers = {"b"}});
+    replica.run_on({.boot = 7, .max_record = max_record, .node = "a", .has_storage = true});
+    replica.start({}, out);
+    replica.tick({}, out);
+    return replica;
+}
+
+}  // namespace
+
+template <>
+struct coterie::codec<last_word> {
+    static void encode(writer& w, const last_word& x) { w.string(x.word); }
+    static std::expected<last_word, decode_error> decode(reader& r) {
+        last_word x{r.value<std::string>()};
+        if (x.word.size() > 5) r.fail(decode_errc::invalid_value);
+        return r.result(std::move(x));
+    }
+};
+
+TEST_CASE("a CRDT of a user replicates, and an update that could not be read back is refused") {
+    test::replicator_cluster<last_word> cluster(2);
+    cluster.update(0, [](last_word& x, replica_id) { x.word = "apple"; });
+    const auto refused = cluster.try_update(0, [](last_word& x, replica_id) { x.word = "banana"; });
+    REQUIRE_FALSE(refused.has_value());
+    CHECK(refused.error().cause == crdt::crdt_errc::unreadable_value);
+    cluster.restart_all();
+    CHECK(cluster.converged().word == "apple");
+}
+
+TEST_CASE("a takeover reaches into nested maps") {
+    test::replicator_cluster<nested_maps> cluster(2);
+    const auto view = [](nested_maps& all, replica_id me) {
+        const auto count = [&](auto& counter) { return counter.increment(me); };
+        REQUIRE(all.views.update(me, 1, [&](auto& inner) { return inner.update(me, 2, count); }));
+        REQUIRE(all.seats.update(me, 1, count));
+    };
+    for (int start = 0; start < 5; ++start) {
+        cluster.world.restart(0);
+        cluster.update(0, view, 2);
+    }
+    nested_maps all = cluster.converged();
+    const replica_id me = cluster.at(0).protocol().own_id();
+    CHECK(all.seats.find_or_default(1).quota(me) == 5);
+    CHECK(all.views.find_or_default(1).find_or_default(2).value() == 5);
+    all.views.clear(me).context().for_each_range(
+        [&](const auto& shares) { CHECK(shares.replica == me); });
+}
+
+TEST_CASE("a directory opens with added fields, and is refused untouched with another type") {
+    test::replicator_cluster<earlier_shop> earlier(1);
+    earlier.update(0, [](earlier_shop& s, replica_id me) { REQUIRE(s.visits.increment(me, 3)); });
+    test::shop_cluster later(1);
+    later.restore(0, earlier.back_up(0));
+    later.update(0, test::view_pages(1));
+    CHECK(later.state(0).visits.value() == 4);
+
+    const test::disk_image image = later.back_up(0);
+    std::vector<host_error> errors;
+    sim::world world(1);
+    sim::host_network net(world);
+    net.add("n0", [&](host& node) {
+        sim::disk& disk = world.at(0).disk();
+        for (const auto& [file, bytes] : image) REQUIRE(disk.append(file, bytes));
+        if (const auto added = node.add("value", replication::replicator<nested_maps>()); !added)
+            errors.push_back(added.error());
+        if (const auto added = node.add("value", replication::replicator<earlier_shop>()); !added)
+            errors.push_back(added.error());
+        for (const auto& [file, bytes] : image) CHECK(disk.read(file) == bytes);
+    });
+    REQUIRE(errors.size() == 2);
+    CHECK(to_string(errors[0]).ends_with("it holds another type of value"));
+    CHECK(errors[1].code == host_errc::bad_record);
+}
+
+TEST_CASE("a delta above the limit of a record is stored as a snapshot") {
+    shop_replicator::output out;
+    shop_replicator replica = started(200, out);
+    out.clear();
+    REQUIRE(replica.update(test::view_pages(1, 100), {}, {}, out));
+    REQUIRE(replica.update(test::add_item(1), {}, {}, out));
+    CHECK(out.records.empty());
+    const auto stored = out.snapshot.value_or(snapshot_request<shop_replicator::snapshot>());
+    CHECK(stored.covers == 2);
+    CHECK(out.events.back().after == 2);
+
+    shop_replicator next;
+    next.run_on({.boot = 8, .node = "a", .has_storage = true});
+    REQUIRE(next.restore(stored.covers, stored.snapshot));
+    CHECK((next.state() == replica.state()));
+}
+
+TEST_CASE("the records and messages of a replicator have these bytes, for ever") {
+    shop_replicator::output out;
+    shop_replicator replica = started(1000, out);
+    REQUIRE(replica.update(test::view_pages(3), {}, {}, out));
+    replica.persisted(2, {}, out);
+    replica.tick({}, out);
+    const shop_replicator::message report{.report = {{.session = 1, .confirmed = {{2, 300}}}}};
+    out.messages.push_back({.to = "b", .message = report});
+
+    std::string lines;
+    for (const auto& request : out.records)
+        lines += "record " + test::to_hex(encode(request.record)) + '\n';
+    for (const auto& sent : out.messages) {
+        lines += "message " + test::to_hex(encode(sent.message)) + '\n';
+        CHECK((decode<shop_replicator::message>(encode(sent.message)) == sent.message));
+    }
+    CHECK(test::is_golden(lines, "replicator_golden.txt"));
+}
+
+TEST_CASE("the peers of a replicator follow SWIM, and listed ones stay") {
+    using names = std::vector<std::string>;
+    test::shop_cluster cluster(0, {.peers = {"n0"}});
+    cluster.on_start = [](auto, host& node, auto& replica) {
+        REQUIRE(replication::follow_members(node, replica));
+    };
+    cluster.add_node();
+    cluster.update(0, test::view_pages(1));
+    cluster.add_node();
+    cluster.add_node();
+    cluster.update(2, test::view_pages(10), 3);
+    CHECK(cluster.at(2).protocol().peers() == names{"n0", "n1"});
+
+    cluster.world.partition({{0, 1}, {2}});
+    cluster.world.run_for(std::chrono::minutes(2));
+    CHECK(cluster.at(0).protocol().peers() == names{"n1"});
+    CHECK(cluster.at(2).protocol().peers() == names{"n0"});
+    cluster.update(2, test::view_pages(100));
+
+    cluster.world.heal();
+    cluster.world.run_for(std::chrono::minutes(2));
+    CHECK(cluster.converged().views.find_or_default(0).value() == 111);
+}
