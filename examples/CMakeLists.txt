@@ -92,8 +92,9 @@ foreach(program IN LISTS programs)
     add_dependencies(examples example_${program})
 endforeach()
 
-# These are for copying, so they are not installed. All but one need the headers alone.
+# These are for copying, so they are not installed. Most need the headers alone.
 set(http_counter_needs coterie::asio coterie::etcd)  # The second brings cpp-httplib.
+set(replicator_needs coterie::asio)
 add_custom_target(quickstart)
 file(GLOB sources CONFIGURE_DEPENDS quickstart/*.cpp)
 foreach(source IN LISTS sources)
