@@ -6427,6 +6427,23 @@ class lending;
 template <class Value>
 concept lendable = requires { requires Value::is_lendable; };
 
+template <class Value>
+inline constexpr bool is_removable = true;
+template <class Value>
+    requires requires { Value::is_removable; }
+inline constexpr bool is_removable<Value> = Value::is_removable;
+
+template <class Value>
+struct reused_dots {
+    [[nodiscard]] static bool exist(const Value& value, const Value& other) {
+        if constexpr (requires { value.find_reused_dot(other); }) {
+            return value.find_reused_dot(other).has_value();
+        } else {
+            return false;
+        }
+    }
+};
+
 }
 
 }
@@ -6510,6 +6527,117 @@ private:
     static constexpr std::uint8_t answer_kind = 0, delta_kind = 1, part_kind = 2,
                                   acknowledgement_kind = 3;
 };
+
+// <coterie/crdt/anti_entropy_options.hpp>
+namespace coterie::inline v0::crdt {
+
+struct anti_entropy_options {
+
+    std::uint64_t session = 0;
+
+    std::chrono::nanoseconds interval = std::chrono::milliseconds(100);
+
+    std::size_t max_deltas = 1024;
+
+    std::size_t max_part_bytes = std::size_t{1} << 20;
+
+    std::size_t max_state_bytes = std::size_t{1} << 30;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (interval.count() <= 0) return "interval: expected more than 0";
+        if (max_deltas == 0) return "max_deltas: expected more than 0";
+        if (max_part_bytes == 0) return "max_part_bytes: expected more than 0";
+        if (max_state_bytes == 0) return "max_state_bytes: expected more than 0";
+        return nullptr;
+    }
+};
+
+}
+
+// <coterie/crdt/anti_entropy_status.hpp>
+namespace coterie::inline v0::crdt {
+
+enum class anti_entropy_errc : std::uint8_t {
+
+    unknown_peer,
+
+    never_sent,
+
+    ends_too_early,
+
+    reused_dot,
+
+    too_large,
+
+    undecodable_parts,
+};
+
+[[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
+    switch (code) {
+        case anti_entropy_errc::unknown_peer: return "message from an unknown peer";
+        case anti_entropy_errc::never_sent: return "acknowledgement of a delta that was never sent";
+        case anti_entropy_errc::ends_too_early: return "delta ends before it begins";
+        case anti_entropy_errc::reused_dot: return "one dot identifies two different updates";
+        case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
+        case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
+    }
+    return "unknown anti-entropy error";
+}
+
+struct anti_entropy_status {
+    std::uint64_t peers = 0;
+    std::uint64_t peers_behind = 0;
+    std::uint64_t buffered = 0;
+    std::uint64_t early = 0;
+    std::uint64_t deltas_sent = 0;
+
+    std::uint64_t states_sent = 0;
+    std::uint64_t questions_sent = 0;
+    std::uint64_t refused_unknown_peer = 0;
+    std::uint64_t refused_never_sent = 0;
+    std::uint64_t refused_ends_too_early = 0;
+    std::uint64_t refused_reused_dot = 0;
+    std::uint64_t parts_sent = 0;
+    std::uint64_t refused_parts = 0;
+
+    void append_to(std::string& out) const;
+
+    friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
+};
+
+inline void anti_entropy_status::append_to(std::string& out) const {
+    append_field(out, "peers", peers);
+    append_field(out, "peers_behind", peers_behind);
+    append_field(out, "buffered", buffered);
+    append_field(out, "early", early);
+    append_field(out, "deltas_sent", deltas_sent);
+    append_field(out, "states_sent", states_sent);
+    append_field(out, "questions_sent", questions_sent);
+    append_field(out, "refused_unknown_peer", refused_unknown_peer);
+    append_field(out, "refused_never_sent", refused_never_sent);
+    append_field(out, "refused_ends_too_early", refused_ends_too_early);
+    append_field(out, "refused_reused_dot", refused_reused_dot);
+    if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
+    if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
+}
+
+}
+
+// <coterie/core/detail/counted_scope.hpp>
+namespace coterie::inline v0::detail {
+
+class counted_scope {
+public:
+    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
+    counted_scope(const counted_scope&) = delete;
+    counted_scope& operator=(const counted_scope&) = delete;
+    ~counted_scope() { --*count_; }
+
+private:
+    int* count_;
+};
+
+}
 #include <system_error>
 
 // <coterie/core/detail/succeeds.hpp>
@@ -6557,6 +6685,8 @@ enum class crdt_errc : std::uint8_t {
     update_in_progress,
 
     function_failed,
+
+    unreadable_value,
 };
 
 [[nodiscard]] constexpr const char* describe(crdt_errc code) noexcept {
@@ -6569,6 +6699,7 @@ enum class crdt_errc : std::uint8_t {
         case crdt_errc::foreign_value: return "value is not from this key of this map";
         case crdt_errc::update_in_progress: return "changed from inside its own update";
         case crdt_errc::function_failed: return "the function of the update returned an error";
+        case crdt_errc::unreadable_value: return "value does not decode from its own encoding";
     }
     return "unknown crdt error";
 }
@@ -6582,9 +6713,10 @@ template <class Result>
 concept is_optional_error =
     !std::is_void_v<Result> && std::convertible_to<Result, std::optional<crdt_errc>>;
 
-template <class F, class Result, class Value>
-concept takes_a_copy = requires { static_cast<Result (F::*)(Value) const>(&F::operator()); } ||
-                       requires { static_cast<Result (F::*)(Value)>(&F::operator()); };
+template <class F, class Result, class... Parameters>
+concept takes_a_copy = requires {
+    static_cast<Result (F::*)(Parameters...) const>(&F::operator());
+} || requires { static_cast<Result (F::*)(Parameters...)>(&F::operator()); };
 
 template <class Value, class F, class Take>
 std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
@@ -6622,9 +6754,48 @@ namespace coterie::inline v0::crdt::detail {
 
 template <class Value>
 struct journal {
+
     Value delta;
 
+    Value replaced;
+
     std::optional<Value> before;
+
+    Value later;
+};
+
+template <class Derived>
+class journaled;
+
+template <class Value>
+concept has_journal = std::derived_from<Value, journaled<Value>>;
+
+struct container_access {
+
+    template <class Value>
+    [[nodiscard]] static Value share(const Value& value) {
+        if constexpr (has_journal<Value>) {
+            return value.share();
+        } else {
+            return value;
+        }
+    }
+
+    template <class Value>
+    static void compact(Value& value) {
+        if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
+    }
+
+    template <class Value>
+    static void keep_replaced(const Value& value, const Value& delta, journal<Value>& done) {
+        if constexpr (requires { value.keep_replaced(delta, done); })
+            value.keep_replaced(delta, done);
+    }
+
+    template <class Value>
+    static void undo(Value& value, const Value& delta, Value& replaced) {
+        value.undo(delta, replaced);
+    }
 };
 
 template <class Derived>
@@ -6653,7 +6824,10 @@ private:
     journaled(journaled&& other) noexcept { other.keep_whole(); }
 
     void record(const Derived& delta) {
-        if (journal_ != nullptr) journal_->delta.merge(delta);
+        if (journal_ == nullptr) return;
+        if (journal_->before.has_value()) return journal_->later.merge(delta);
+        container_access::keep_replaced(static_cast<const Derived&>(*this), delta, *journal_);
+        journal_->delta.merge(delta);
     }
 
     void record_merge(const Derived& other) {
@@ -6668,26 +6842,6 @@ private:
 };
 
 template <class Value>
-concept has_journal = std::derived_from<Value, journaled<Value>>;
-
-struct container_access {
-
-    template <class Value>
-    [[nodiscard]] static Value share(const Value& value) {
-        if constexpr (has_journal<Value>) {
-            return value.share();
-        } else {
-            return value;
-        }
-    }
-
-    template <class Value>
-    static void compact(Value& value) {
-        if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
-    }
-};
-
-template <class Value>
 class journaling {
 public:
     explicit journaling(Value& value) : value_(&value) { value.journal_ = &journal_; }
@@ -6696,20 +6850,25 @@ public:
     ~journaling() {
         value_->journal_ = nullptr;
         if (journal_.before.has_value()) *value_ = std::move(*journal_.before);
+        if (!is_kept_) container_access::undo(*value_, journal_.delta, journal_.replaced);
     }
 
-    [[nodiscard]] Value finish() {
-        value_->journal_ = nullptr;
+    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
         if (journal_.before.has_value()) {
-            journal_.delta.merge(value_->delta_since(*journal_.before));
-            journal_.before->merge(journal_.delta);
+            journal_.later.merge(value_->delta_since(*journal_.before));
+            *value_ = std::move(*journal_.before);
+            journal_.before.reset();
+            value_->merge(journal_.later);
         }
-        return std::move(journal_.delta);
+        return journal_.delta;
     }
+
+    void keep() noexcept { is_kept_ = true; }
 
 private:
     Value* value_;
     journal<Value> journal_;
+    bool is_kept_ = false;
 };
 
 }
@@ -6718,89 +6877,147 @@ private:
 namespace coterie::inline v0::crdt::detail {
 
 template <class Value>
-struct rollback {
-    explicit rollback(Value& v) : value(&v), before(v) {}
+class rollback {
+public:
+    explicit rollback(Value& value) : value_(&value), before_(value) {}
     rollback(const rollback&) = delete;
     rollback& operator=(const rollback&) = delete;
     ~rollback() {
-        if (value != nullptr) *value = std::move(before);
+        if (!is_kept_) *value_ = std::move(before_);
     }
-    Value* value;
-    Value before;
+
+    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
+
+        if (!(before_ <= *value_)) value_->merge(before_);
+        return value_->delta_since(before_);
+    }
+
+    void keep() noexcept { is_kept_ = true; }
+
+private:
+    Value* value_;
+    Value before_;
+    bool is_kept_ = false;
 };
+
+template <class Value>
+struct transaction_for {
+    using type = rollback<Value>;
+};
+template <lendable Value>
+struct transaction_for<Value> {
+    using type = lending<Value>;
+};
+template <has_journal Value>
+struct transaction_for<Value> {
+    using type = journaling<Value>;
+};
+
+template <class Value>
+using transaction = typename transaction_for<Value>::type;
 
 template <delta_lattice Value, class F>
-std::expected<Value, crdt_errc> apply_change(Value& value, F& f) {
-    const auto call = [&] {
-        return call_change(f, value, [&value](const Value& returned) { value.merge(returned); });
-    };
+std::expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
     if constexpr (lendable<Value>) {
-        lending<Value> work(value);
-        auto delta = work.call(f);
-        if (delta.has_value()) work.keep();
-        return delta;
-    } else if constexpr (has_journal<Value>) {
-        journaling<Value> work(value);
-        if (const auto error = call()) return std::unexpected(*error);
-        return work.finish();
+        return work.call(f);
     } else {
-        rollback<Value> work(value);
-        if (const auto error = call()) return std::unexpected(*error);
-
-        if (!(work.before <= value)) value.merge(work.before);
-        Value delta = value.delta_since(work.before);
-        work.value = nullptr;
-        return delta;
+        const auto merge = [&value](const Value& returned) { value.merge(returned); };
+        if (const auto error = call_change(f, value, merge)) return std::unexpected(*error);
+        return work.finish();
     }
 }
 
 }
 
-// <coterie/crdt/wire_type.hpp>
-namespace coterie::inline v0::crdt {
-
-enum class wire_type : std::uint8_t {
-    g_counter = 1,
-    pn_counter = 2,
-    bounded_counter = 3,
-    g_set = 4,
-    two_phase_set = 5,
-    or_set = 6,
-    rw_set = 7,
-    lww_register = 8,
-    mv_register = 9,
-    max_register = 10,
-    min_register = 11,
-    ew_flag = 12,
-    dw_flag = 13,
-    lww_map = 14,
-    or_map = 15,
-};
-
-template <int Number>
-    requires(Number >= 128 && Number <= 255)
-inline constexpr wire_type user_wire_type{Number};
-
-namespace detail {
-
-constexpr bool is_assigned(wire_type t) noexcept {
-    return (t >= wire_type::g_counter && t <= wire_type::or_map) || t >= user_wire_type<128>;
-}
-
-}
-
-}
-
-// <coterie/crdt/detail/flat_state.hpp>
+// <coterie/crdt/detail/delta_buffer.hpp>
 namespace coterie::inline v0::crdt::detail {
 
-template <class T>
-inline constexpr bool is_flat = std::is_trivially_copyable_v<T> && sizeof(T) <= 16;
-template <>
-inline constexpr bool is_flat<std::string> = true;
-template <template <class...> class Crdt, class... T>
-    requires(Crdt<T...>::type_on_wire < user_wire_type<128>)
-inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
+template <class Address>
+struct delta_route {
+    std::optional<Address> except = std::nullopt;
+    std::optional<Address> only = std::nullopt;
+
+    [[nodiscard]] bool leads_to(const Address& peer) const {
+        return only.has_value() ? *only == peer : except != peer;
+    }
+
+    friend bool operator==(const delta_route&, const delta_route&) = default;
+};
+
+template <class State, class Address>
+class delta_buffer {
+public:
+    [[nodiscard]] std::size_t size() const noexcept { return entries_.size() - forgotten_; }
+
+    void append(std::uint64_t number, State delta, delta_route<Address> route) {
+        entries_.push_back({number, std::move(delta), std::move(route)});
+    }
+
+    void forget_before(std::uint64_t number) {
+        forgotten_ = index_of(number);
+
+        if (forgotten_ >= size()) erase(0, std::exchange(forgotten_, 0));
+    }
+
+    [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const Address& peer) const {
+        std::optional<State> joined;
+        for (const entry& e : std::span(entries_).subspan(index_of(first))) {
+            if (!e.route.leads_to(peer)) continue;
+            if (joined.has_value()) {
+                joined->merge(e.delta);
+            } else {
+                joined = e.delta;
+            }
+        }
+        return joined;
+    }
+
+    void shorten(std::size_t limit, std::uint64_t first_unsent) {
+
+        join_entries(first_unjoined_, first_unsent);
+        if (size() > limit / 2) join_entries(0, first_unsent);
+        if (size() >= limit) join_entries(0, 0);
+        first_unjoined_ = entries_.back().number + 1;
+    }
+
+private:
+    struct entry {
+        std::uint64_t number;
+        State delta;
+        delta_route<Address> route;
+    };
+
+    [[nodiscard]] std::size_t index_of(std::uint64_t number) const noexcept {
+        const auto found = std::ranges::lower_bound(entries_, number, {}, &entry::number);
+        return std::max(forgotten_, static_cast<std::size_t>(found - entries_.begin()));
+    }
+
+    void join_entries(std::uint64_t first, std::uint64_t boundary) {
+        const std::size_t middle = index_of(std::max(first, boundary));
+        join_range(middle, entries_.size());
+        join_range(index_of(first), middle);
+    }
+
+    void join_range(std::size_t begin, std::size_t end) {
+        if (begin == end) return;
+        entry& joined = entries_[begin];
+        for (std::size_t i = begin + 1; i < end; ++i) {
+            if (joined.route != entries_[i].route) joined.route = {};
+            joined.delta.merge(entries_[i].delta);
+        }
+        joined.number = entries_[end - 1].number;
+        erase(begin + 1, end);
+    }
+
+    void erase(std::size_t begin, std::size_t end) {
+        entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(begin),
+                       entries_.begin() + static_cast<std::ptrdiff_t>(end));
+    }
+
+    std::vector<entry> entries_;
+    std::size_t forgotten_ = 0;
+    std::uint64_t first_unjoined_ = 0;
+};
 
 }
 
@@ -6865,77 +7082,84 @@ private:
 
 }
 
-// <coterie/crdt/anti_entropy.hpp>
-namespace coterie::inline v0::crdt {
+// <coterie/crdt/detail/sync_peer.hpp>
+namespace coterie::inline v0::crdt::detail {
 
-enum class anti_entropy_errc : std::uint8_t {
+template <class State, class Address>
+struct sync_peer {
 
-    unknown_peer,
+    struct early_delta {
+        std::uint64_t since;
+        std::uint64_t up_to;
+        State delta;
+    };
 
-    never_sent,
+    Address at;
 
-    ends_too_early,
+    std::uint64_t acknowledged = 0;
+    std::uint64_t confirmed = 0;
+    std::uint64_t offered = 0;
+    std::uint64_t sent = 0;
+    std::uint64_t state_from;
+    std::uint64_t lost = 0;
+    std::uint64_t repeated = 0;
+    std::uint64_t unanswered = 0;
+    steady_time repeat_at = steady_time::min();
+    steady_time ask_at = steady_time::min();
 
-    reused_dot,
+    std::uint64_t received = 0;
+    std::vector<early_delta> early{};
+    std::optional<std::uint64_t> session = std::nullopt;
 
-    too_large,
+    std::optional<outgoing_parts> outgoing = std::nullopt;
+    incoming_parts incoming{};
+    bool reads_parts = false;
 
-    undecodable_parts,
+    [[nodiscard]] bool lacks_state() const noexcept { return confirmed < state_from; }
+    [[nodiscard]] bool is_state_sent() const noexcept { return sent >= state_from; }
+    [[nodiscard]] bool is_answer_due() const noexcept { return confirmed < sent; }
+
+    [[nodiscard]] bool is_silent() const noexcept { return unanswered >= 30; }
+    [[nodiscard]] bool has_lost() const noexcept { return confirmed < lost; }
+    [[nodiscard]] bool must_repeat(steady_time now) const noexcept {
+        return has_lost() && now >= repeat_at;
+    }
+    [[nodiscard]] bool is_behind(std::uint64_t next) const noexcept {
+        return acknowledged < next || !is_state_sent() || is_answer_due();
+    }
+
+    [[nodiscard]] channel via() const noexcept {
+        return confirmed < repeated ? channel::stream : channel::datagram;
+    }
+
+    void lose_state() noexcept {
+        if (!is_state_sent()) return;
+        const bool is_on_its_way = lacks_state();
+        state_from = sent + 1;
+        if (!is_on_its_way) lost = state_from;
+    }
+
+    void keep_early(const anti_entropy_message<State>& m, std::size_t most) {
+
+        if (m.up_to <= m.since || early.size() == most) return;
+        auto place = early.end();
+        while (place != early.begin() && std::prev(place)->since > m.since) --place;
+        if (place != early.begin() && std::prev(place)->up_to >= m.up_to) return;
+        early.insert(place, {m.since, m.up_to, *m.delta});
+    }
 };
 
-[[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
-    switch (code) {
-        case anti_entropy_errc::unknown_peer: return "message from an unknown peer";
-        case anti_entropy_errc::never_sent: return "acknowledgement of a delta that was never sent";
-        case anti_entropy_errc::ends_too_early: return "delta ends before it begins";
-        case anti_entropy_errc::reused_dot: return "one dot identifies two different updates";
-        case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
-        case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
-    }
-    return "unknown anti-entropy error";
 }
 
-struct anti_entropy_options {
+// <coterie/crdt/basic_anti_entropy.hpp>
+namespace coterie::inline v0::crdt {
 
-    std::uint64_t session = 0;
+namespace detail {
 
-    std::chrono::nanoseconds interval = std::chrono::milliseconds(100);
+template <delta_lattice State>
+class delta_mesh;
 
-    std::size_t max_deltas = 1024;
-
-    std::size_t max_part_bytes = std::size_t{1} << 20;
-
-    std::size_t max_state_bytes = std::size_t{1} << 30;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (interval.count() <= 0) return "interval: expected more than 0";
-        if (max_deltas == 0) return "max_deltas: expected more than 0";
-        if (max_part_bytes == 0) return "max_part_bytes: expected more than 0";
-        if (max_state_bytes == 0) return "max_state_bytes: expected more than 0";
-        return nullptr;
-    }
-};
-
-struct anti_entropy_status {
-    std::uint64_t peers = 0;
-    std::uint64_t peers_behind = 0;
-    std::uint64_t buffered = 0;
-    std::uint64_t early = 0;
-    std::uint64_t deltas_sent = 0;
-
-    std::uint64_t states_sent = 0;
-    std::uint64_t questions_sent = 0;
-    std::uint64_t refused_unknown_peer = 0;
-    std::uint64_t refused_never_sent = 0;
-    std::uint64_t refused_ends_too_early = 0;
-    std::uint64_t refused_reused_dot = 0;
-    std::uint64_t parts_sent = 0;
-    std::uint64_t refused_parts = 0;
-
-    void append_to(std::string& out) const;
-
-    friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
-};
+}
 
 template <delta_lattice State, std::regular Address>
 class anti_entropy {
@@ -6972,21 +7196,24 @@ public:
 
     template <class F>
     std::expected<void, crdt_errc> update(steady_time now, F&& f) {
-        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
-        attempt work(*this, now);
-        auto delta = detail::apply_change(state_, f);
+        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
+        make_room();
+        const coterie::detail::counted_scope updating(updates_);
+        detail::transaction<State> work(state_);
+        auto delta = detail::apply_change(work, state_, f);
         if (!delta.has_value()) return std::unexpected(delta.error());
-        buffer(std::move(*delta), std::nullopt);
-        work.succeed();
+        buffer(std::move(*delta));
+        work.keep();
         wake(now);
         return {};
     }
 
     std::expected<void, crdt_errc> merge(steady_time now, State delta) {
-        if (is_updating_) return std::unexpected(crdt_errc::update_in_progress);
+        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
         if (has_reused_dot(delta)) return std::unexpected(crdt_errc::reused_dot);
+        make_room();
         state_.merge(delta);
-        buffer(std::move(delta), std::nullopt);
+        buffer(std::move(delta));
         wake(now);
         return {};
     }
@@ -7019,65 +7246,17 @@ public:
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
 
 private:
+    template <delta_lattice>
+    friend class detail::delta_mesh;
 
-    struct early_delta {
-        std::uint64_t since;
-        std::uint64_t up_to;
-        State delta;
-    };
-    struct peer {
-        Address at;
-
-        std::uint64_t acknowledged = 0;
-        std::uint64_t confirmed = 0;
-        std::uint64_t offered = 0;
-        std::uint64_t sent = 0;
-        std::uint64_t state_from;
-        std::uint64_t lost = 0;
-        std::uint64_t repeated = 0;
-        std::uint64_t heard = 0;
-        steady_time repeat_at = steady_time::min();
-        steady_time ask_at = steady_time::min();
-
-        std::uint64_t received = 0;
-        std::vector<early_delta> early{};
-        std::optional<std::uint64_t> session = std::nullopt;
-
-        std::optional<detail::outgoing_parts> outgoing = std::nullopt;
-        detail::incoming_parts incoming{};
-        bool reads_parts = false;
-
-        [[nodiscard]] bool lacks_state() const noexcept { return confirmed < state_from; }
-        [[nodiscard]] bool is_state_sent() const noexcept { return sent >= state_from; }
-        [[nodiscard]] bool is_answer_due() const noexcept { return confirmed < sent; }
-        [[nodiscard]] bool has_lost() const noexcept { return confirmed < lost; }
-        [[nodiscard]] bool must_repeat(steady_time now) const noexcept {
-            return has_lost() && now >= repeat_at;
-        }
-        [[nodiscard]] bool is_behind(std::uint64_t next) const noexcept {
-            return acknowledged < next || !is_state_sent() || is_answer_due();
-        }
-
-        [[nodiscard]] channel via() const noexcept {
-            return confirmed < repeated ? channel::stream : channel::datagram;
-        }
-
-        void lose_state() noexcept {
-            if (!is_state_sent()) return;
-            const bool is_on_its_way = lacks_state();
-            state_from = sent + 1;
-            if (!is_on_its_way) lost = state_from;
-        }
-    };
-    struct numbered_delta {
-        std::uint64_t number;
-        State delta;
-        std::optional<Address> from;
-    };
+    using peer = detail::sync_peer<State, Address>;
+    using route = detail::delta_route<Address>;
 
     [[nodiscard]] std::unexpected<error> refuse(error cause) noexcept;
     [[nodiscard]] std::optional<error> fault_of(const peer* sender, const message& m) const;
-    [[nodiscard]] bool has_reused_dot(const State& delta) const;
+    [[nodiscard]] bool has_reused_dot(const State& delta) const {
+        return detail::reused_dots<State>::exist(state_, delta);
+    }
 
     [[nodiscard]] peer* find(const Address& at) {
         for (peer& p : peers_) {
@@ -7086,31 +7265,21 @@ private:
         return nullptr;
     }
 
-    void buffer(State delta, std::optional<Address> from) {
-        deltas_.push_back({next_++, std::move(delta), std::move(from)});
-        if (deltas_.size() > options_.max_deltas) shorten_buffer();
+    void buffer(State delta, route to = {}) {
+        deltas_.append(next_++, std::move(delta), std::move(to));
         forget_acknowledged();
     }
 
-    void shorten_buffer() {
-        const std::uint64_t oldest = deltas_[0].number;
-        bool is_awaited = false;
-        for (const peer& p : peers_)
-            is_awaited = is_awaited || (p.outgoing.has_value() && p.offered <= oldest);
-        if (is_awaited) {
-
-            deltas_[0].delta.merge(deltas_[1].delta);
-            deltas_[1].delta = std::move(deltas_[0].delta);
-            if (deltas_[1].from != deltas_[0].from) deltas_[1].from.reset();
-        } else {
-            forgotten_ = oldest;
-
-            for (peer& p : peers_) {
-                const bool is_too_far_behind = p.offered <= oldest || p.heard <= oldest;
-                if (p.is_state_sent() && is_too_far_behind) p.state_from = p.sent + 1;
-            }
+    void make_room() {
+        if (deltas_.size() < options_.max_deltas) return;
+        std::uint64_t first_unsent = 0;
+        for (peer& p : peers_) {
+            if (p.is_silent() && p.is_state_sent()) p.state_from = p.sent + 1;
+            first_unsent = std::max(first_unsent, p.offered);
         }
-        deltas_.erase(deltas_.begin());
+        forget_acknowledged();
+        if (deltas_.size() >= options_.max_deltas)
+            deltas_.shorten(options_.max_deltas, first_unsent);
     }
 
     void forget_acknowledged() {
@@ -7118,7 +7287,7 @@ private:
         for (const peer& p : peers_) {
             if (p.is_state_sent() && p.acknowledged < all_have) all_have = p.acknowledged;
         }
-        std::erase_if(deltas_, [all_have](const numbered_delta& d) { return d.number < all_have; });
+        deltas_.forget_before(all_have);
     }
 
     void wake(steady_time when) noexcept {
@@ -7134,6 +7303,7 @@ private:
         p.outgoing.reset();
         p.incoming = {};
         p.reads_parts = false;
+        p.unanswered = 0;
         p.lose_state();
         wake(now);
     }
@@ -7141,7 +7311,6 @@ private:
     void on_answer(peer& p, const message& m, steady_time now, output& out);
     void on_delta(peer& from, const message& m, steady_time now, output& out);
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
-    static void keep_early(peer& from, const message& m, std::size_t most);
 
     std::expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
     void on_acknowledged_part(peer& p, const message& m, steady_time now, output& out);
@@ -7155,7 +7324,6 @@ private:
     void ask(peer& p, output& out);
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
-    [[nodiscard]] std::optional<State> join_from(std::uint64_t first, const peer& p) const;
 
     struct unfinished_tick {
         std::optional<steady_time>& due;
@@ -7165,8 +7333,6 @@ private:
             if (was_due.has_value()) due = was_due;
         }
     };
-
-    class attempt;
 
     [[nodiscard]] bool is_anybody_behind() const noexcept {
         for (const peer& p : peers_) {
@@ -7184,306 +7350,71 @@ private:
     anti_entropy_options options_;
     State state_;
     std::vector<peer> peers_;
-    std::vector<numbered_delta> deltas_;
+    detail::delta_buffer<State, Address> deltas_;
     std::uint64_t next_ = 1;
-    std::uint64_t forgotten_ = 0;
     std::optional<steady_time> due_;
     anti_entropy_status counts_;
-    bool is_updating_ = false;
+    int updates_ = 0;
+    bool forwards_ = true;
 };
 
-template <delta_lattice State, std::regular Address>
-class anti_entropy<State, Address>::attempt {
-public:
-    attempt(anti_entropy& replica, steady_time now) : replica_(&replica), now_(now) {
-        replica.is_updating_ = true;
-    }
-    attempt(const attempt&) = delete;
-    attempt& operator=(const attempt&) = delete;
-    ~attempt() {
-        replica_->is_updating_ = false;
-        if (has_succeeded_ || !detail::has_journal<State>) return;
-        for (peer& p : replica_->peers_) p.lose_state();
-        replica_->wake(now_);
-    }
+}
 
-    void succeed() noexcept { has_succeeded_ = true; }
+// <coterie/crdt/wire_type.hpp>
+namespace coterie::inline v0::crdt {
 
-private:
-    anti_entropy* replica_;
-    steady_time now_;
-    bool has_succeeded_ = false;
+enum class wire_type : std::uint8_t {
+    g_counter = 1,
+    pn_counter = 2,
+    bounded_counter = 3,
+    g_set = 4,
+    two_phase_set = 5,
+    or_set = 6,
+    rw_set = 7,
+    lww_register = 8,
+    mv_register = 9,
+    max_register = 10,
+    min_register = 11,
+    ew_flag = 12,
+    dw_flag = 13,
+    lww_map = 14,
+    or_map = 15,
+    fields = 16,
 };
 
-inline void anti_entropy_status::append_to(std::string& out) const {
-    append_field(out, "peers", peers);
-    append_field(out, "peers_behind", peers_behind);
-    append_field(out, "buffered", buffered);
-    append_field(out, "early", early);
-    append_field(out, "deltas_sent", deltas_sent);
-    append_field(out, "states_sent", states_sent);
-    append_field(out, "questions_sent", questions_sent);
-    append_field(out, "refused_unknown_peer", refused_unknown_peer);
-    append_field(out, "refused_never_sent", refused_never_sent);
-    append_field(out, "refused_ends_too_early", refused_ends_too_early);
-    append_field(out, "refused_reused_dot", refused_reused_dot);
-    if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
-    if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
+template <int Number>
+    requires(Number >= 128 && Number <= 255)
+inline constexpr wire_type user_wire_type{Number};
+
+namespace detail {
+
+constexpr bool is_assigned(wire_type t) noexcept {
+    return (t >= wire_type::g_counter && t <= wire_type::fields) || t >= user_wire_type<128>;
 }
 
-template <delta_lattice State, std::regular Address>
-anti_entropy_status anti_entropy<State, Address>::status() const noexcept {
-    anti_entropy_status now = counts_;
-    now.peers = peers_.size();
-    now.buffered = deltas_.size();
-    for (const peer& p : peers_) {
-        now.peers_behind += p.is_behind(next_) ? 1U : 0U;
-        now.early += p.early.size();
-    }
-    return now;
+constexpr bool is_library_template(wire_type t) noexcept {
+    return t < user_wire_type<128> && t != wire_type::fields;
 }
 
-template <delta_lattice State, std::regular Address>
-std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
-    switch (cause) {
-        case error::unknown_peer: ++counts_.refused_unknown_peer; break;
-        case error::never_sent: ++counts_.refused_never_sent; break;
-        case error::ends_too_early: ++counts_.refused_ends_too_early; break;
-        case error::reused_dot: ++counts_.refused_reused_dot; break;
-        case error::too_large:
-        case error::undecodable_parts: ++counts_.refused_parts; break;
-    }
-    return std::unexpected(cause);
 }
 
-template <delta_lattice State, std::regular Address>
-bool anti_entropy<State, Address>::has_reused_dot(const State& delta) const {
-    if constexpr (requires { state_.find_reused_dot(delta); }) {
-        return state_.find_reused_dot(delta).has_value();
-    } else {
-        return false;
-    }
 }
 
-template <delta_lattice State, std::regular Address>
-std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const peer* sender,
-                                                                        const message& m) const {
-    if (sender == nullptr) return error::unknown_peer;
-    if (m.part.has_value() && !m.part->is_acknowledgement) {
-        if (m.up_to < m.since) return error::ends_too_early;
-        if (m.part->size > options_.max_state_bytes) return error::too_large;
-    } else if (!m.delta.has_value()) {
-        const bool is_of_earlier_life = m.session != session_;
-        if (!is_of_earlier_life && (m.up_to > sender->sent || m.since > sender->sent))
-            return error::never_sent;
-    } else if (m.up_to < m.since) {
-        return error::ends_too_early;
-    } else if (has_reused_dot(*m.delta)) {
-        return error::reused_dot;
-    }
-    return std::nullopt;
+// <coterie/crdt/detail/flat_state.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class T>
+inline constexpr bool is_flat = std::is_trivially_copyable_v<T> && sizeof(T) <= 16;
+template <>
+inline constexpr bool is_flat<std::string> = true;
+template <template <class...> class Crdt, class... T>
+    requires(is_library_template(Crdt<T...>::type_on_wire))
+inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
+
 }
 
-template <delta_lattice State, std::regular Address>
-std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
-    peer* const sender = find(from);
-    if (const auto fault = fault_of(sender, m)) return refuse(*fault);
-    if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
-    if (m.delta.has_value()) {
-        on_delta(*sender, m, now, out);
-    } else if (m.session == session_) {
-        const bool was_in_transfer = sender->outgoing.has_value();
-        if (m.part.has_value()) {
-            on_acknowledged_part(*sender, m, now, out);
-        } else {
-            on_answer(*sender, m, now, out);
-        }
-
-        if (was_in_transfer && !sender->outgoing.has_value()) {
-            wake(now);
-            tick(now, out);
-        }
-    }
-    return {};
-}
-
-template <delta_lattice State, std::regular Address>
-std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
-    if constexpr (encodable<State>) {
-        hear_of(from, m.session, now);
-        from.reads_parts = true;
-        if (from.incoming.take(m.up_to, *m.part)) {
-
-            auto delta = decode<State>(from.incoming.release(), coterie::detail::stored_limits());
-            if (!delta.has_value()) return refuse(error::undecodable_parts);
-            if (has_reused_dot(*delta)) return refuse(error::reused_dot);
-            on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
-        }
-        out.messages.push_back({.to = from.at,
-                                .message = {m.session, m.up_to, std::nullopt, m.since, session_,
-                                            from.incoming.acknowledge(m.up_to, *m.part)}});
-        return {};
-    } else {
-        return refuse(error::undecodable_parts);
-    }
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& m, steady_time now,
-                                                        output& out) {
-    hear_of(p, m.receiver, now);
-    p.reads_parts = true;
-    p.heard = next_;
-    if (!p.outgoing.has_value() || m.up_to != p.sent || !p.outgoing->is_current(*m.part)) return;
-    if (m.part->offset >= p.outgoing->size()) return p.outgoing.reset();
-    p.ask_at = after_interval(now);
-    const auto offset = static_cast<std::size_t>(m.part->offset);
-    send_part(p, p.outgoing->next(offset, options_.max_part_bytes), p.outgoing->since(), out);
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady_time now,
-                                            output& out) {
-    hear_of(from, m.session, now);
-    std::uint64_t up_to = from.received;
-    if (m.since > up_to) {
-        keep_early(from, m, options_.max_deltas);
-    } else {
-        up_to = m.up_to;
-        take_in(from, m.up_to, *m.delta, now, out);
-
-        auto next = from.early.begin();
-        for (; next != from.early.end() && next->since <= from.received; ++next) {
-            if (has_reused_dot(next->delta)) {
-                (void)refuse(error::reused_dot);
-                continue;
-            }
-            take_in(from, next->up_to, next->delta, now, out);
-            up_to = from.received;
-        }
-        from.early.erase(from.early.begin(), next);
-    }
-    out.messages.push_back(
-        {.to = from.at, .message = {m.session, up_to, std::nullopt, m.since, session_}});
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, const State& delta,
-                                           steady_time now, output& out) {
-    if (!(delta <= state_)) {
-
-        State news = delta.delta_since(state_);
-        buffer(news, from.at);
-        if (is_anybody_behind()) wake(after_interval(now));
-        state_.merge(news);
-        out.events.push_back({.event = {std::move(news)}});
-    }
-
-    if (from.received < up_to) from.received = up_to;
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::keep_early(peer& from, const message& m, std::size_t most) {
-
-    if (m.up_to <= m.since || from.early.size() == most) return;
-    auto place = from.early.end();
-    while (place != from.early.begin() && std::prev(place)->since > m.since) --place;
-    if (place != from.early.begin() && std::prev(place)->up_to >= m.up_to) return;
-    from.early.insert(place, {m.since, m.up_to, *m.delta});
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_time now,
-                                             output& out) {
-    hear_of(p, m.receiver, now);
-    p.heard = next_;
-    if (p.outgoing.has_value()) {
-
-        if (m.up_to < p.sent) return;
-        p.outgoing.reset();
-    }
-    if (p.confirmed < m.up_to) {
-        p.confirmed = m.up_to;
-        p.ask_at = after_interval(now);
-    }
-    const std::uint64_t has_before = p.is_answer_due() ? p.confirmed : p.offered;
-    if (p.acknowledged < has_before) p.acknowledged = has_before;
-
-    const bool is_of_question = m.since == p.sent;
-    if (m.up_to < m.since && m.since >= p.repeated) {
-        const steady_time later = after_interval(now);
-        if (!p.has_lost() && !is_of_question && p.repeat_at < later) p.repeat_at = later;
-        if (p.lost < m.since) p.lost = m.since;
-    }
-    if (m.up_to == 0 && p.has_lost() && !p.lacks_state()) p.lose_state();
-    if (is_of_question && p.must_repeat(now)) {
-        repeat(p, now, out);
-    } else if (p.has_lost()) {
-        wake(p.repeat_at);
-    } else if (!p.is_state_sent()) {
-        wake(now);
-    }
-    forget_acknowledged();
-    if (!is_anybody_behind()) due_.reset();
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::tick(steady_time now, output& out) {
-    if (!due_.has_value() || now < *due_) return;
-
-    unfinished_tick work{due_, std::exchange(due_, std::nullopt)};
-    for (peer& p : peers_) {
-        const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
-        if (!p.outgoing.has_value()) {
-            if (p.must_repeat(now) || is_state_due) {
-                repeat(p, now, out);
-            } else if (p.is_state_sent()) {
-                send_news(p, now, out);
-            }
-        }
-        if (!p.is_answer_due()) continue;
-        const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
-        if (now >= p.ask_at && !is_repeated_next) {
-            p.ask_at = after_interval(now);
-            ask(p, out);
-        }
-        wake(is_repeated_next ? p.repeat_at : p.ask_at);
-    }
-    work.was_due.reset();
-    forget_acknowledged();
-}
-
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::ask(peer& p, output& out) {
-
-    for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
-        ++counts_.questions_sent;
-        if (p.outgoing.has_value()) {
-            send_part(p, p.outgoing->probe(), p.outgoing->since(), out);
-        } else {
-            out.messages.push_back(
-                {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
-        }
-    }
-}
-
-template <delta_lattice State, std::regular Address>
-template <class Delta>
-void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t since,
-                                        steady_time now, output& out) {
-    if (!p.is_answer_due()) p.ask_at = after_interval(now);
-    p.offered = p.sent = next_;
-    if (must_go_in_parts(p, delta, since, out)) return;
-    out.messages.push_back({.to = p.at,
-                            .message = {session_, next_, std::forward<Delta>(delta), since},
-                            .via = p.via()});
-}
+// <coterie/crdt/impl/anti_entropy_parts.hpp>
+namespace coterie::inline v0::crdt {
 
 template <delta_lattice State, std::regular Address>
 bool anti_entropy<State, Address>::is_readable_only_in_parts(std::span<const std::byte> delta) {
@@ -7524,8 +7455,183 @@ void anti_entropy<State, Address>::send_part(peer& p, anti_entropy_part part, st
 }
 
 template <delta_lattice State, std::regular Address>
+std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
+                                                                             const message& m,
+                                                                             steady_time now,
+                                                                             output& out) {
+    if constexpr (encodable<State>) {
+        hear_of(from, m.session, now);
+        from.reads_parts = true;
+        if (from.incoming.take(m.up_to, *m.part)) {
+
+            auto delta = decode<State>(from.incoming.release(), coterie::detail::stored_limits());
+            if (!delta.has_value()) return refuse(error::undecodable_parts);
+            if (has_reused_dot(*delta)) return refuse(error::reused_dot);
+            on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
+        }
+        out.messages.push_back({.to = from.at,
+                                .message = {m.session, m.up_to, std::nullopt, m.since, session_,
+                                            from.incoming.acknowledge(m.up_to, *m.part)}});
+        return {};
+    } else {
+        return refuse(error::undecodable_parts);
+    }
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& m, steady_time now,
+                                                        output& out) {
+    hear_of(p, m.receiver, now);
+    p.reads_parts = true;
+    p.unanswered = 0;
+    if (!p.outgoing.has_value() || m.up_to != p.sent || !p.outgoing->is_current(*m.part)) return;
+    if (m.part->offset >= p.outgoing->size()) return p.outgoing.reset();
+    p.ask_at = after_interval(now);
+    const auto offset = static_cast<std::size_t>(m.part->offset);
+    send_part(p, p.outgoing->next(offset, options_.max_part_bytes), p.outgoing->since(), out);
+}
+
+}
+
+// <coterie/crdt/impl/anti_entropy_receiving.hpp>
+namespace coterie::inline v0::crdt {
+
+template <delta_lattice State, std::regular Address>
+std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
+                                                                             const message& m,
+                                                                             steady_time now,
+                                                                             output& out) {
+    peer* const sender = find(from);
+    if (const auto fault = fault_of(sender, m)) return refuse(*fault);
+    if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
+    if (m.delta.has_value()) {
+        on_delta(*sender, m, now, out);
+    } else if (m.session == session_) {
+        const bool was_in_transfer = sender->outgoing.has_value();
+        if (m.part.has_value()) {
+            on_acknowledged_part(*sender, m, now, out);
+        } else {
+            on_answer(*sender, m, now, out);
+        }
+
+        if (was_in_transfer && !sender->outgoing.has_value()) {
+            wake(now);
+            tick(now, out);
+        }
+    }
+    return {};
+}
+
+template <delta_lattice State, std::regular Address>
+std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const peer* sender,
+                                                                        const message& m) const {
+    if (sender == nullptr) return error::unknown_peer;
+    if (m.part.has_value() && !m.part->is_acknowledgement) {
+        if (m.up_to < m.since) return error::ends_too_early;
+        if (m.part->size > options_.max_state_bytes) return error::too_large;
+    } else if (!m.delta.has_value()) {
+        const bool is_of_earlier_life = m.session != session_;
+        if (!is_of_earlier_life && (m.up_to > sender->sent || m.since > sender->sent))
+            return error::never_sent;
+    } else if (m.up_to < m.since) {
+        return error::ends_too_early;
+    } else if (has_reused_dot(*m.delta)) {
+        return error::reused_dot;
+    }
+    return std::nullopt;
+}
+
+template <delta_lattice State, std::regular Address>
+std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
+    switch (cause) {
+        case error::unknown_peer: ++counts_.refused_unknown_peer; break;
+        case error::never_sent: ++counts_.refused_never_sent; break;
+        case error::ends_too_early: ++counts_.refused_ends_too_early; break;
+        case error::reused_dot: ++counts_.refused_reused_dot; break;
+        case error::too_large:
+        case error::undecodable_parts: ++counts_.refused_parts; break;
+    }
+    return std::unexpected(cause);
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady_time now,
+                                            output& out) {
+    hear_of(from, m.session, now);
+    std::uint64_t up_to = from.received;
+    if (m.since > up_to) {
+        from.keep_early(m, options_.max_deltas);
+    } else {
+        up_to = m.up_to;
+        take_in(from, m.up_to, *m.delta, now, out);
+
+        auto next = from.early.begin();
+        for (; next != from.early.end() && next->since <= from.received; ++next) {
+            if (has_reused_dot(next->delta)) {
+                (void)refuse(error::reused_dot);
+                continue;
+            }
+            take_in(from, next->up_to, next->delta, now, out);
+            up_to = from.received;
+        }
+        from.early.erase(from.early.begin(), next);
+    }
+    out.messages.push_back(
+        {.to = from.at, .message = {m.session, up_to, std::nullopt, m.since, session_}});
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, const State& delta,
+                                           steady_time now, output& out) {
+    if (!(delta <= state_)) {
+
+        State news = delta.delta_since(state_);
+        if (forwards_) {
+            make_room();
+            buffer(news, {.except = from.at});
+            if (is_anybody_behind()) wake(after_interval(now));
+        }
+        state_.merge(news);
+        out.events.push_back({.event = {std::move(news)}});
+    }
+
+    if (from.received < up_to) from.received = up_to;
+}
+
+}
+
+// <coterie/crdt/impl/anti_entropy_sending.hpp>
+namespace coterie::inline v0::crdt {
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::tick(steady_time now, output& out) {
+    if (!due_.has_value() || now < *due_) return;
+
+    unfinished_tick work{due_, std::exchange(due_, std::nullopt)};
+    for (peer& p : peers_) {
+        const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
+        if (!p.outgoing.has_value()) {
+            if (p.must_repeat(now) || is_state_due) {
+                repeat(p, now, out);
+            } else if (p.is_state_sent()) {
+                send_news(p, now, out);
+            }
+        }
+        if (!p.is_answer_due()) continue;
+        const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
+        if (now >= p.ask_at && !is_repeated_next) {
+            p.ask_at = after_interval(now);
+            ask(p, out);
+        }
+        wake(is_repeated_next ? p.repeat_at : p.ask_at);
+    }
+    work.was_due.reset();
+    forget_acknowledged();
+}
+
+template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& out) {
-    std::optional<State> news = join_from(p.offered, p);
+    std::optional<State> news = deltas_.join_from(p.offered, p.at);
     if (news.has_value()) {
         ++counts_.deltas_sent;
         return send(p, *std::move(news), p.sent, now, out);
@@ -7536,10 +7642,10 @@ void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& o
 
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::repeat(peer& p, steady_time now, output& out) {
-    if (!p.lacks_state() && p.acknowledged <= forgotten_) p.state_from = p.sent + 1;
 
     std::optional<State> missing;
-    if (!p.lacks_state()) missing.emplace(join_from(p.acknowledged, p).value_or(State()));
+    if (!p.lacks_state())
+        missing.emplace(deltas_.join_from(p.acknowledged, p.at).value_or(State()));
     p.repeated = ++next_;
     p.repeat_at = p.ask_at = after_interval(now);
     p.lost = 0;
@@ -7555,20 +7661,77 @@ void anti_entropy<State, Address>::repeat(peer& p, steady_time now, output& out)
 }
 
 template <delta_lattice State, std::regular Address>
-std::optional<State> anti_entropy<State, Address>::join_from(std::uint64_t first,
-                                                             const peer& p) const {
-    std::optional<State> joined;
-    auto d = deltas_.end();
-    while (d != deltas_.begin() && std::prev(d)->number >= first) --d;
-    for (; d != deltas_.end(); ++d) {
-        if (d->from == p.at) continue;
-        if (joined.has_value()) {
-            joined->merge(d->delta);
+template <class Delta>
+void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t since,
+                                        steady_time now, output& out) {
+    if (!p.is_answer_due()) p.ask_at = after_interval(now);
+    p.offered = p.sent = next_;
+    if (must_go_in_parts(p, delta, since, out)) return;
+    out.messages.push_back({.to = p.at,
+                            .message = {session_, next_, std::forward<Delta>(delta), since},
+                            .via = p.via()});
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::ask(peer& p, output& out) {
+    ++p.unanswered;
+
+    for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
+        ++counts_.questions_sent;
+        if (p.outgoing.has_value()) {
+            send_part(p, p.outgoing->probe(), p.outgoing->since(), out);
         } else {
-            joined = d->delta;
+            out.messages.push_back(
+                {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
         }
     }
-    return joined;
+}
+
+template <delta_lattice State, std::regular Address>
+void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_time now,
+                                             output& out) {
+    hear_of(p, m.receiver, now);
+    p.unanswered = 0;
+    if (p.outgoing.has_value()) {
+
+        if (m.up_to < p.sent) return;
+        p.outgoing.reset();
+    }
+    if (p.confirmed < m.up_to) {
+        p.confirmed = m.up_to;
+        p.ask_at = after_interval(now);
+    }
+    const std::uint64_t has_before = p.is_answer_due() ? p.confirmed : p.offered;
+    if (p.acknowledged < has_before) p.acknowledged = has_before;
+
+    const bool is_of_question = m.since == p.sent;
+    if (m.up_to < m.since && m.since >= p.repeated) {
+        const steady_time later = after_interval(now);
+        if (!p.has_lost() && !is_of_question && p.repeat_at < later) p.repeat_at = later;
+        if (p.lost < m.since) p.lost = m.since;
+    }
+    if (m.up_to == 0 && p.has_lost() && !p.lacks_state()) p.lose_state();
+    if (is_of_question && p.must_repeat(now)) {
+        repeat(p, now, out);
+    } else if (p.has_lost()) {
+        wake(p.repeat_at);
+    } else if (!p.is_state_sent()) {
+        wake(now);
+    }
+    forget_acknowledged();
+    if (!is_anybody_behind()) due_.reset();
+}
+
+template <delta_lattice State, std::regular Address>
+anti_entropy_status anti_entropy<State, Address>::status() const noexcept {
+    anti_entropy_status now = counts_;
+    now.peers = peers_.size();
+    now.buffered = deltas_.size();
+    for (const peer& p : peers_) {
+        now.peers_behind += p.is_behind(next_) ? 1U : 0U;
+        now.early += p.early.size();
+    }
+    return now;
 }
 
 }
@@ -7682,6 +7845,7 @@ namespace detail {
 
 template <class Replica>
 struct quota_move;
+struct quota_heir;
 
 }
 
@@ -7761,6 +7925,7 @@ public:
 
 private:
     friend struct codec<bounded_counter>;
+    friend struct detail::quota_heir;
 
     using move_type = detail::quota_move<Replica>;
 
@@ -7914,7 +8079,8 @@ constexpr std::size_t child_count(wire_type type) noexcept {
         case max_register:
         case min_register:
         case ew_flag:
-        case dw_flag: return 1;
+        case dw_flag:
+        case fields: return 1;
         case or_set:
         case rw_set:
         case mv_register: return 2;
@@ -8062,7 +8228,7 @@ void write_codec_signature(writer& w) {
 template <wire_type Type, class L>
 struct crdt_arguments {};
 template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
-    requires(Type < user_wire_type<128> && child_count(Type) == 1 + sizeof...(Rest))
+    requires(is_library_template(Type) && child_count(Type) == 1 + sizeof...(Rest))
 struct crdt_arguments<Type, Crdt<First, Rest...>> {
     template <class... Outer>
     static void write(writer& w) {
@@ -8675,6 +8841,664 @@ struct codec<Register> {
 };
 
 }
+
+// <coterie/core/detail/standard_codecs.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+struct default_codec {};
+
+template <class T, class Number>
+struct number_codec {
+    using encoded_as = Number;
+
+    static constexpr void encode(writer& w, T x) {
+        codec<Number>::encode(w, static_cast<Number>(x));
+    }
+    static constexpr std::expected<T, decode_error> decode(reader& r) {
+        return r.result(static_cast<T>(r.value<Number>()));
+    }
+};
+
+template <>
+struct default_codec<char> : number_codec<char, std::uint8_t> {};
+
+template <class E>
+    requires std::is_enum_v<E> && requires(std::underlying_type_t<E> number) { E{number}; } &&
+             encodable<std::underlying_type_t<E>>
+struct default_codec<E> : number_codec<E, std::underlying_type_t<E>> {};
+
+template <class Real, class Bits, Bits Infinity, Bits Nan>
+struct real_codec {
+
+    static constexpr Bits canonical(Bits bits) noexcept {
+        const Bits magnitude = bits & (~Bits{0} >> 1);
+        if (magnitude == 0) return 0;
+        return magnitude > Infinity ? Nan : bits;
+    }
+    static constexpr void encode(writer& w, Real x) { w.fixed(canonical(std::bit_cast<Bits>(x))); }
+    static constexpr std::expected<Real, decode_error> decode(reader& r) {
+        const Bits bits = r.fixed<Bits>();
+        if (bits != canonical(bits)) return r.fail(decode_errc::invalid_value);
+        return r.result(std::bit_cast<Real>(bits));
+    }
+};
+
+template <std::same_as<float> Real>
+struct default_codec<Real> : real_codec<Real, std::uint32_t, 0x7F800000, 0x7FC00000> {};
+template <std::same_as<double> Real>
+struct default_codec<Real>
+    : real_codec<Real, std::uint64_t, 0x7FF0000000000000, 0x7FF8000000000000> {};
+
+template <template <class, class> class Duration, class Rep, class Period>
+    requires requires(const Duration<Rep, Period>& x) {
+        typename Duration<Rep, Period>::period;
+        { x.count() } -> std::same_as<Rep>;
+    } && encodable<Rep>
+struct default_codec<Duration<Rep, Period>> {
+    using type = Duration<Rep, Period>;
+
+    static constexpr void encode(writer& w, const type& x) { codec<Rep>::encode(w, x.count()); }
+    static constexpr std::expected<type, decode_error> decode(reader& r) {
+        return r.result(type(r.value<Rep>()));
+    }
+};
+
+template <template <class, class> class Time, class Clock, class Duration>
+    requires requires(const Time<Clock, Duration>& x) {
+        { x.time_since_epoch() } -> std::same_as<Duration>;
+    } && encodable<Duration>
+struct default_codec<Time<Clock, Duration>> {
+    using type = Time<Clock, Duration>;
+    using encoded_as = Duration;
+
+    static constexpr void encode(writer& w, const type& x) {
+        codec<Duration>::encode(w, x.time_since_epoch());
+    }
+    static constexpr std::expected<type, decode_error> decode(reader& r) {
+        return r.result(type(r.value<Duration>()));
+    }
+};
+
+inline void write_sorted(writer& w, std::span<const std::byte> bytes,
+                         std::span<const std::size_t> ends) {
+    using part = std::span<const std::byte>;
+    if (ends.empty()) return;
+    std::vector<part> parts(ends.size());
+    for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
+        parts[i] = bytes.subspan(begin, ends[i] - begin);
+
+    std::qsort(parts.data(), parts.size(), sizeof(part), [](const void* a, const void* b) {
+        return compare_bytes(*static_cast<const part*>(a), *static_cast<const part*>(b));
+    });
+    for (const part p : parts) w.raw(p);
+}
+
+template <class C>
+concept keyed_container = requires(C& x, typename C::value_type element) {
+    typename C::key_type;
+    x.insert(x.end(), std::move(element)) != x.end();
+    x.size();
+};
+template <class C>
+concept map_container = keyed_container<C> && requires { typename C::mapped_type; };
+template <class C>
+concept unordered_container = keyed_container<C> && requires { typename C::hasher; };
+template <class C>
+concept sequence_container = requires(C& x, typename C::value_type element) {
+    x.push_back(std::move(element));
+    x.begin() != x.end();
+    x.size();
+};
+template <class C>
+concept forward_container = requires(C& x, typename C::value_type element) {
+    x.insert_after(x.before_begin(), std::move(element));
+    x.reverse();
+};
+
+template <class C, class Element>
+struct container_codec {
+    using encoded_as = std::vector<Element>;
+
+    static void encode(writer& w, const C& x) {
+        std::size_t size = 0;
+        if constexpr (forward_container<C>) {
+            for (auto at = x.begin(); at != x.end(); ++at) ++size;
+        } else {
+            size = x.size();
+        }
+        w.varint(size);
+        if constexpr (unordered_container<C>) {
+            std::vector<std::byte> bytes;
+            std::vector<std::size_t> ends;
+            writer unsorted(bytes);
+            for (const auto& element : x) {
+                write(unsorted, element);
+                ends.push_back(bytes.size());
+            }
+            write_sorted(w, bytes, ends);
+        } else {
+            for (const auto& element : x) write(w, element);
+        }
+    }
+
+    static std::expected<C, decode_error> decode(reader& r) {
+        const std::size_t size = r.count();
+        if (!count_memory(r, size)) return std::unexpected(r.error());
+        C x;
+        std::span<const std::byte> previous;
+        for (std::size_t i = 0; i < size; ++i) {
+            const std::size_t begin = r.offset();
+            auto element = r.read<Element>();
+            if (!element.has_value() || (r.offset() == begin && !decode_no_bytes(r))) break;
+            const auto bytes = r.read_since(begin);
+            const bool is_sorted = !unordered_container<C> || compare_bytes(previous, bytes) <= 0;
+            if (!is_sorted || !append(x, *std::move(element)))
+                return std::unexpected(decode_error{decode_errc::invalid_value, begin});
+            previous = bytes;
+        }
+        if constexpr (forward_container<C>) x.reverse();
+        return r.result(std::move(x));
+    }
+
+private:
+    static void write(writer& w, const auto& element) {
+        if constexpr (map_container<C>) {
+
+            const std::size_t begin = w.size();
+            codec<typename C::key_type>::encode(w, element.first);
+            codec<typename C::mapped_type>::encode(w, element.second);
+            if (w.size() == begin) w.boolean(false);
+        } else {
+            encode_element<Element>(w, element);
+        }
+    }
+
+    static bool count_memory(reader& r, std::size_t size) {
+        if constexpr (sequence_container<C> && requires(C& x) { x[0]; }) {
+            if constexpr (requires(C& x) { x.pop_front(); }) {
+#ifdef __GLIBCXX__
+
+                r.count_memory(2, 640 + sizeof(Element));
+#else
+
+                r.count_memory(1, 128);
+                if (size > 0) r.count_memory(16, 256 + sizeof(Element));
+#endif
+            }
+
+            return r.count_memory(size, 3 * sizeof(Element));
+        } else {
+
+            return r.count_memory(size, sizeof(Element) + 6 * sizeof(void*));
+        }
+    }
+
+    static bool append(C& x, Element&& element) {
+        if constexpr (forward_container<C>) {
+            x.push_front(std::move(element));
+            return true;
+        } else {
+            const auto size = x.size();
+            if constexpr (keyed_container<C>) {
+                auto at = x.insert(x.end(), std::move(element));
+                if (!unordered_container<C> && ++at != x.end()) return false;
+            } else {
+                x.push_back(std::move(element));
+            }
+            return x.size() > size;
+        }
+    }
+};
+
+template <template <class...> class C, class T, class... Rest>
+    requires std::same_as<typename C<T, Rest...>::value_type, T> &&
+             (sequence_container<C<T, Rest...>> || forward_container<C<T, Rest...>> ||
+              keyed_container<C<T, Rest...>>) &&
+             encodable<T>
+struct default_codec<C<T, Rest...>> : container_codec<C<T, Rest...>, T> {};
+
+template <template <class...> class C, class Key, class Value, class... Rest>
+    requires map_container<C<Key, Value, Rest...>> && encodable<Key> && encodable<Value>
+struct default_codec<C<Key, Value, Rest...>>
+    : container_codec<C<Key, Value, Rest...>, std::pair<Key, Value>> {};
+
+template <template <class...> class Tuple, class... T>
+    requires(std::tuple_size<Tuple<T...>>::value == sizeof...(T)) &&
+            (encodable_with_default<T> && ...)
+struct default_codec<Tuple<T...>> {
+    static constexpr void encode(writer& w, const Tuple<T...>& x) {
+        [&]<std::size_t... I>(std::index_sequence<I...>) {
+            using std::get;
+            (codec<T>::encode(w, get<I>(x)), ...);
+        }(std::index_sequence_for<T...>());
+    }
+    static constexpr std::expected<Tuple<T...>, decode_error> decode(reader& r) {
+
+        return r.result(Tuple<T...>{r.value<T>()...});
+    }
+};
+
+constexpr std::size_t read_field_count(reader& r, std::size_t known) noexcept {
+    const std::uint64_t count = r.varint();
+    if (count > known) (void)r.fail(decode_errc::unsupported_version);
+    return r.ok() ? static_cast<std::size_t>(count) : 0;
+}
+
+template <class T>
+concept variant_alternative = encodable<T> || (std::is_empty_v<T> && std::is_aggregate_v<T>);
+
+template <template <class...> class Variant, class... T>
+    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); } &&
+             (variant_alternative<T> && ...)
+struct default_codec<Variant<T...>> {
+    using type = Variant<T...>;
+
+    static constexpr void encode(writer& w, const type& x) {
+        COTERIE_ASSERT(!x.valueless_by_exception());
+        w.varint(x.index());
+        [&]<std::size_t... I>(std::index_sequence<I...>) {
+            using std::get;
+            ((x.index() == I ? write(w, get<I>(x)) : void()), ...);
+        }(std::index_sequence_for<T...>());
+    }
+    static constexpr std::expected<type, decode_error> decode(reader& r) {
+        const std::uint64_t index = r.varint();
+        if (index >= sizeof...(T)) return r.fail(decode_errc::unsupported_version);
+        return [&]<std::size_t... I>(std::index_sequence<I...>) {
+            using read_function = std::expected<type, decode_error> (*)(reader&);
+            constexpr read_function readers[] = {&read<I, T>...};
+            return readers[index](r);
+        }(std::index_sequence_for<T...>());
+    }
+
+private:
+    template <class U>
+    static constexpr void write(writer& w, const U& x) {
+        if constexpr (encodable<U>) {
+            codec<U>::encode(w, x);
+        } else {
+            w.varint(0);
+        }
+    }
+
+    template <std::size_t I, class U>
+    static constexpr std::expected<type, decode_error> read(reader& r) {
+        if constexpr (encodable<U>) {
+            auto x = r.read<U>();
+            if (!x.has_value()) return std::unexpected(x.error());
+            return type(std::in_place_index<I>, *std::move(x));
+        } else {
+            read_field_count(r, 0);
+            return r.result(type(std::in_place_index<I>));
+        }
+    }
+};
+
+}
+
+// <coterie/core/detail/fields_codec.hpp>
+namespace coterie::inline v0::detail {
+
+template <class T>
+concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
+
+template <class T>
+concept describes_its_defaults = requires { T::has_constant_defaults; };
+
+enum class defaults_are : std::uint8_t {
+    constant,
+    unknown,
+    computed
+};
+
+template <class T>
+consteval defaults_are kind_of_defaults() {
+    if constexpr (describes_its_defaults<T>) {
+        return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
+    } else {
+        return has_constant_default<T> ? defaults_are::constant : defaults_are::unknown;
+    }
+}
+
+class field_default {
+public:
+    template <class Field>
+    field_default(const Field& x, defaults_are kind)
+        : bytes_(bytes_of(x, false)),
+          bytes_in_key_(bytes_of(x, true)),
+
+          is_constant_(kind == defaults_are::constant ||
+                       (kind == defaults_are::unknown && is_zero(bytes_))),
+          is_computed_(kind == defaults_are::computed) {
+        reader r(bytes_);
+        (void)r.read<Field>();
+        memory_ = r.limits().max_memory - wire_access::memory_left(r);
+    }
+
+    [[nodiscard]] bool is_implied(std::span<const std::byte> field) const noexcept {
+        return is_constant_ && compare_bytes(bytes_, field) == 0;
+    }
+
+    [[nodiscard]] bool is_omitted(std::span<const std::byte> field) const noexcept {
+        if (is_encoding_key) return !is_computed_ && compare_bytes(bytes_in_key_, field) == 0;
+        return is_implied(field);
+    }
+
+    [[nodiscard]] std::size_t memory() const noexcept { return memory_; }
+
+private:
+    template <class Field>
+    static std::vector<std::byte> bytes_of(const Field& x, bool is_in_key) {
+        const key_encoding scope(is_in_key);
+        std::vector<std::byte> bytes;
+        bytes.reserve(16);
+        writer w(bytes);
+        codec<Field>::encode(w, x);
+        return bytes;
+    }
+
+    static bool is_zero(std::span<const std::byte> bytes) noexcept {
+        std::byte bits{0};
+        for (const std::byte b : bytes) bits |= b;
+        return bits == std::byte{0};
+    }
+
+    std::vector<std::byte> bytes_;
+    std::vector<std::byte> bytes_in_key_;
+    bool is_constant_;
+    bool is_computed_;
+    std::size_t memory_ = 0;
+};
+
+class field_writer {
+public:
+    field_writer(writer& w, const field_default* defaults)
+        : w_(&w), defaults_(defaults), begin_(w.size()), end_(begin_ + 1) {
+        w.varint(0);
+    }
+
+    template <class Field>
+    void write(const Field& x) {
+        const std::size_t begin = w_->size();
+        codec<Field>::encode(*w_, x);
+        if (defaults_[written_++].is_omitted(w_->written_since(begin))) return;
+        wire_access::output(*w_)[begin_] = static_cast<std::byte>(written_);
+        end_ = w_->size();
+    }
+
+    void finish() { wire_access::output(*w_).resize(end_); }
+
+private:
+    writer* w_;
+    const field_default* defaults_;
+    std::size_t begin_, end_;
+    std::size_t written_ = 0;
+};
+
+class field_reader {
+public:
+    field_reader(reader& r, const field_default* defaults, std::size_t known) noexcept
+        : r_(&r), defaults_(defaults), present_(read_field_count(r, known)) {}
+
+    template <class Field>
+    void read(Field& x) {
+        const field_default& unset = defaults_[read_++];
+        if (read_ > present_) {
+
+            r_->count_memory(1, unset.memory());
+            return;
+        }
+        const std::size_t begin = r_->offset();
+        auto value = r_->read<Field>();
+        if (!value.has_value()) return;
+        x = *std::move(value);
+
+        if (read_ == present_ && unset.is_implied(r_->read_since(begin)))
+            (void)r_->fail(decode_errc::invalid_value);
+    }
+
+private:
+    reader* r_;
+    const field_default* defaults_;
+    std::size_t present_;
+    std::size_t read_ = 0;
+};
+
+template <class T>
+struct fields_codec {
+    static void encode(writer& w, const T& x) {
+        field_writer out(w, defaults());
+        x.coterie_fields()([&](const auto&... fields) { (out.write(fields), ...); });
+        out.finish();
+    }
+
+    static std::expected<T, decode_error> decode(reader& r) {
+        T x = T();
+        x.coterie_fields()([&](auto&... fields) {
+            [[maybe_unused]] field_reader in(r, defaults(), sizeof...(fields));
+            (in.read(fields), ...);
+        });
+        return r.result(std::move(x));
+    }
+
+private:
+
+    static const field_default* defaults() {
+        static const field_default* const all = make_defaults();
+        return all;
+    }
+
+    static const field_default* make_defaults() {
+        const T x = T();
+        x.coterie_check_fields();
+        const field_default* all = nullptr;
+        x.coterie_fields()([&]<class... Field>(const Field&... fields) {
+            static_assert(sizeof...(Field) > 0 || std::is_empty_v<T>,
+                          "COTERIE_FIELDS must name every member");
+            static_assert(sizeof...(Field) < 128, "COTERIE_FIELDS takes at most 127 fields");
+            static_assert((encodable<Field> && ...),
+                          "a field has no codec: give a struct COTERIE_FIELDS, give an enum an "
+                          "underlying type, or specialise coterie::codec");
+
+            static_assert(kind_of_defaults<T>() != defaults_are::unknown ||
+                              !std::is_aggregate_v<T> || !(has_constant_default<Field> && ...),
+                          "the default member values of a struct with COTERIE_FIELDS must be "
+                          "constants, unless it declares `static constexpr bool "
+                          "has_constant_defaults = false;`");
+            if constexpr (sizeof...(Field) > 0) {
+                all = new field_default[sizeof...(Field)]{
+                    field_default(fields, kind_of_defaults<T>())...};
+            }
+        });
+        return all;
+    }
+};
+
+}
+
+// <coterie/core/fields.hpp>
+#define COTERIE_FIELDS(...)                                                                        \
+    _Pragma("GCC diagnostic push")                                                                 \
+    _Pragma("GCC diagnostic ignored \"-Wshadow\"")                                                 \
+    void coterie_check_fields() const {                                                            \
+        __VA_OPT__([[maybe_unused]] const auto& [__VA_ARGS__] = *this;)     \
+    }                                                                                              \
+    _Pragma("GCC diagnostic pop")                                                                  \
+    [[nodiscard, maybe_unused]] auto coterie_fields() {                                            \
+        return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
+    }                                                                                              \
+    [[nodiscard, maybe_unused]] auto coterie_fields() const {                                      \
+        return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
+    }
+
+namespace coterie::inline v0 {
+
+template <class T>
+struct codec
+    : std::conditional_t<detail::has_fields<T>, detail::fields_codec<T>, detail::default_codec<T>> {
+};
+
+}
+#include <tuple>
+
+// <coterie/crdt/detail/struct_lattice.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class T>
+concept crdt_struct = requires { typename T::coterie_crdt_tag; };
+
+template <class T, class Tag>
+concept has_tag = std::same_as<typename T::coterie_crdt_tag, Tag>;
+
+template <class Struct>
+[[nodiscard]] auto fields_of(Struct& value) {
+    return value.coterie_fields()([]<class... Field>(Field&... fields) {
+        static_assert((delta_lattice<std::remove_cvref_t<Field>> && ...),
+                      "each field of COTERIE_CRDT_FIELDS must be a CRDT: put a plain value into "
+                      "an lww_register");
+        return std::tie(fields...);
+    });
+}
+
+template <class Struct>
+using fields_tuple = decltype(detail::fields_of(std::declval<Struct&>()));
+
+template <std::size_t Index = 0, class F, class First, class... Rest>
+void for_each_field(const F& f, First&& first, Rest&&... rest) {
+    if constexpr (Index < std::tuple_size_v<std::remove_cvref_t<First>>) {
+        f(std::get<Index>(first), std::get<Index>(rest)...);
+        detail::for_each_field<Index + 1>(f, first, rest...);
+    }
+}
+
+template <class Struct>
+void merge_fields(Struct& value, const std::type_identity_t<Struct>& other) {
+    const auto merge = [](auto& own, const auto& theirs) { own.merge(theirs); };
+    detail::for_each_field(merge, detail::fields_of(value), detail::fields_of(other));
+}
+
+template <class Struct>
+[[nodiscard]] Struct fields_since(const Struct& value, const Struct& other) {
+    Struct delta;
+    const auto subtract = [](auto& news, const auto& own, const auto& theirs) {
+        news = own.delta_since(theirs);
+    };
+    detail::for_each_field(subtract, detail::fields_of(delta), detail::fields_of(value),
+                           detail::fields_of(other));
+    return delta;
+}
+
+template <class Struct>
+[[nodiscard]] bool are_fields_included(const Struct& value,
+                                       const std::type_identity_t<Struct>& other) {
+    bool is_included = true;
+    const auto compare = [&is_included](const auto& own, const auto& theirs) {
+        is_included = is_included && own <= theirs;
+    };
+    detail::for_each_field(compare, detail::fields_of(value), detail::fields_of(other));
+    return is_included;
+}
+
+template <class Struct>
+[[nodiscard]] bool are_fields_equal(const Struct& value,
+                                    const std::type_identity_t<Struct>& other) {
+    return detail::fields_of(value) == detail::fields_of(other);
+}
+
+template <crdt_struct Struct>
+struct reused_dots<Struct> {
+    [[nodiscard]] static bool exist(const Struct& value, const Struct& other) {
+        bool is_found = false;
+        const auto search = [&is_found]<class Field>(const Field& own, const Field& theirs) {
+            is_found = is_found || reused_dots<Field>::exist(own, theirs);
+        };
+        detail::for_each_field(search, detail::fields_of(value), detail::fields_of(other));
+        return is_found;
+    }
+};
+
+template <class Value>
+concept numbers_its_updates = requires { typename Value::replica_type; };
+
+template <class Fields>
+struct field_traits;
+template <class... Field>
+struct field_traits<std::tuple<Field&...>> {
+    using transactions = std::tuple<transaction<Field>...>;
+
+    static constexpr bool are_flat = (is_flat<Field> && ...);
+
+    static constexpr bool are_removable =
+        ((is_removable<Field> && !numbers_its_updates<Field>) && ...);
+};
+
+template <crdt_struct Struct>
+inline constexpr bool is_flat<Struct> = field_traits<fields_tuple<Struct>>::are_flat;
+
+template <crdt_struct Struct>
+    requires(!requires { Struct::is_removable; })
+inline constexpr bool is_removable<Struct> = field_traits<fields_tuple<Struct>>::are_removable;
+
+template <class Struct>
+class struct_transaction {
+public:
+    explicit struct_transaction(Struct& value) : fields_(detail::fields_of(value)) {}
+
+    [[nodiscard]] std::expected<Struct, crdt_errc> finish() {
+        Struct delta;
+        std::optional<crdt_errc> error;
+        const auto collect = [&error](auto& work, auto& field) {
+            auto changes = work.finish();
+            if (changes.has_value()) {
+                field = *std::move(changes);
+            } else {
+                error = changes.error();
+            }
+        };
+        detail::for_each_field(collect, fields_, detail::fields_of(delta));
+        if (error.has_value()) return std::unexpected(*error);
+        return delta;
+    }
+
+    void keep() noexcept {
+        detail::for_each_field([](auto& work) { work.keep(); }, fields_);
+    }
+
+private:
+    typename field_traits<fields_tuple<Struct>>::transactions fields_;
+};
+
+template <crdt_struct Struct>
+struct transaction_for<Struct> {
+    using type = struct_transaction<Struct>;
+};
+
+}
+
+// <coterie/crdt/fields.hpp>
+#define COTERIE_CRDT_FIELDS(...)                                                                   \
+    COTERIE_FIELDS(__VA_ARGS__)                                                                    \
+    struct coterie_crdt_tag;                                                                       \
+    [[maybe_unused]] static constexpr const char* coterie_field_names = #__VA_ARGS__;              \
+    [[maybe_unused]] static constexpr bool has_constant_defaults = true;                           \
+    [[maybe_unused]] static constexpr auto type_on_wire = ::coterie::crdt::wire_type::fields;      \
+    template <::coterie::crdt::detail::has_tag<coterie_crdt_tag> CoterieSelf>                      \
+    void merge(const CoterieSelf& coterie_other) {                                                 \
+        ::coterie::crdt::detail::merge_fields(*this, coterie_other);                               \
+    }                                                                                              \
+    template <::coterie::crdt::detail::has_tag<coterie_crdt_tag> CoterieSelf>                      \
+    [[nodiscard]] CoterieSelf delta_since(const CoterieSelf& coterie_other) const {                \
+        return ::coterie::crdt::detail::fields_since(*this, coterie_other);                        \
+    }                                                                                              \
+    template <::coterie::crdt::detail::has_tag<coterie_crdt_tag> CoterieSelf>                      \
+    bool operator<=(const CoterieSelf& coterie_other) const {                                      \
+        return ::coterie::crdt::detail::are_fields_included(*this, coterie_other);                 \
+    }                                                                                              \
+    template <::coterie::crdt::detail::has_tag<coterie_crdt_tag> CoterieSelf>                      \
+    bool operator==(const CoterieSelf& coterie_other) const {                                      \
+        return ::coterie::crdt::detail::are_fields_equal(*this, coterie_other);                    \
+    }
 
 // <coterie/crdt/detail/count_leading.hpp>
 namespace coterie::inline v0::crdt::detail {
@@ -9974,12 +10798,7 @@ public:
         return finish(returned);
     }
 
-    void keep() noexcept { is_kept_ = true; }
-
-    [[nodiscard]] auto& log() noexcept { return log_; }
-
-private:
-    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned) {
+    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
 
@@ -9998,6 +10817,11 @@ private:
         return delta;
     }
 
+    void keep() noexcept { is_kept_ = true; }
+
+    [[nodiscard]] auto& log() noexcept { return log_; }
+
+private:
     Value* value_;
     causal_access::log_of<Value> log_;
     bool is_kept_ = false;
@@ -10262,6 +11086,10 @@ public:
         if (!more.empty()) layer_for(more.size()).join(std::move(more));
     }
 
+    void erase(const T& x) {
+        if (!recent_.erase(x)) base_.erase(x);
+    }
+
     [[nodiscard]] layer without(const layered_set& other) const {
         layer rest, recent;
         for_each_missing(base_, other, [&rest](const T& x) { rest.append(held<T>(x)); });
@@ -10374,6 +11202,9 @@ private:
 namespace coterie::inline v0::crdt {
 
 template <std::totally_ordered T>
+class two_phase_set;
+
+template <std::totally_ordered T>
 class g_set : public detail::journaled<g_set<T>> {
     static_assert(detail::check_order<T>());
 
@@ -10423,6 +11254,9 @@ public:
 private:
     friend struct codec<g_set>;
     friend struct detail::container_access;
+    friend class two_phase_set<T>;
+
+    void insert(T x) { elements_.insert(std::move(x)); }
 
     [[nodiscard]] g_set share() const {
         g_set same;
@@ -10430,6 +11264,9 @@ private:
         return same;
     }
     void compact() { elements_.compact(); }
+    void undo(const g_set& delta, g_set&  ) {
+        for (const T& x : delta) elements_.erase(x);
+    }
 
     detail::layered_set<T> elements_;
 };
@@ -10448,16 +11285,19 @@ public:
 
     two_phase_set add(T x) {
         two_phase_set delta;
-        delta.added_ = added_.add(std::move(x));
+        if (added_.contains(x)) return delta;
+        delta.added_.insert(x);
         this->record(delta);
+        added_.insert(std::move(x));
         return delta;
     }
 
     two_phase_set remove(const T& x) {
         two_phase_set delta;
-        if (!added_.contains(x)) return delta;
-        delta.removed_ = removed_.add(x);
+        if (!contains(x)) return delta;
+        delta.removed_.insert(x);
         this->record(delta);
+        removed_.insert(x);
         return delta;
     }
 
@@ -10511,6 +11351,10 @@ private:
     void compact() {
         detail::container_access::compact(added_);
         detail::container_access::compact(removed_);
+    }
+    void undo(const two_phase_set& delta, two_phase_set& replaced) {
+        added_.undo(delta.added_, replaced.added_);
+        removed_.undo(delta.removed_, replaced.removed_);
     }
 
     struct cursor {
@@ -10795,6 +11639,26 @@ private:
         alive_ += count;
     }
 
+    void keep_replaced(const lww_map& delta, detail::journal<lww_map>& done) const {
+        for (const held_row& x : delta.rows_) {
+            const held_row* const old = rows_.find(key_of()(x));
+            const bool is_first_change = done.delta.rows_.find(key_of()(x)) == nullptr;
+            if (old != nullptr && is_first_change) done.replaced.put(*old);
+        }
+    }
+    void undo(const lww_map& delta, lww_map& replaced) {
+        for (const held_row& x : delta.rows_) {
+            const Key& key = key_of()(x);
+            const held_row* const present = std::as_const(rows_).find(key);
+            const held_row* const old = replaced.rows_.find(key);
+
+            if (present == nullptr || !is_news(*present, old)) continue;
+            alive_ -= count_of(*present);
+            rows_.erase(key);
+            if (std::optional<held_row> back = replaced.rows_.take(key)) put(*std::move(back));
+        }
+    }
+
     lww_map write(row x) {
         lww_map delta;
         delta.put(x);
@@ -10857,7 +11721,6 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         return r.result(std::move(m));
     }
 };
-#include <tuple>
 
 // <coterie/crdt/lww_register.hpp>
 namespace coterie::inline v0::crdt {
@@ -11906,12 +12769,6 @@ namespace detail {
 template <class Value, replica_name Replica>
 struct store_for;
 
-template <class Value>
-inline constexpr bool is_removable = true;
-template <class Value>
-    requires requires { Value::is_removable; }
-inline constexpr bool is_removable<Value> = Value::is_removable;
-
 }
 
 template <std::totally_ordered Key, lattice Value,
@@ -12024,7 +12881,8 @@ private:
         static_assert(
             is_removable,
             "a bounded_counter cannot be removed from a map: what was taken of it would be "
-            "forgotten, and the same quota spent again");
+            "forgotten, and the same quota spent again. Neither can a struct with a field that "
+            "numbers its updates: use a struct of maps");
         return !this->loan().refuses_change();
     }
 
@@ -35483,6 +36341,10 @@ struct host_traits {
     std::uint64_t instance = 0;
 
     std::size_t max_calls = 65'536;
+
+    std::string_view node{};
+
+    bool has_storage = false;
 };
 
 namespace detail {
@@ -47319,7 +48181,7 @@ private:
     hosted(host& on, std::string name, P p)
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
-    std::expected<void, host_error> recover(any_record_log& log);
+    std::expected<void, host_error> recover();
     void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
@@ -47592,22 +48454,6 @@ private:
 
 }
 
-// <coterie/core/detail/counted_scope.hpp>
-namespace coterie::inline v0::detail {
-
-class counted_scope {
-public:
-    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
-    counted_scope(const counted_scope&) = delete;
-    counted_scope& operator=(const counted_scope&) = delete;
-    ~counted_scope() { --*count_; }
-
-private:
-    int* count_;
-};
-
-}
-
 // <coterie/core/impl/call_table.hpp>
 namespace coterie::inline v0::detail {
 
@@ -47843,6 +48689,8 @@ inline host_traits host::traits_for(std::string_view protocol_name, group_commit
 
     told.max_message = less(told.max_message, protocol_name.size() + 3);
     if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    told.node = name_;
+    told.has_storage = log != nullptr;
     return told;
 }
 
@@ -47856,8 +48704,12 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
     group_commit* log = nullptr;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
-        if (!opened.has_value()) return std::unexpected(opened.error());
-        log = new group_commit(*opened);
+        constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
+        if (opened.has_value()) {
+            log = new group_commit(*opened);
+        } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
+            return std::unexpected(opened.error());
+        }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
         host_traits told = traits_for(protocol_name, log);
@@ -47871,7 +48723,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
     if constexpr (persistent_protocol<P>) {
 
         auto recovered =
-            detail::on_exception([&] { return added->recover(log->log()); }, [&] { delete added; });
+            detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
         if (!recovered.has_value()) {
             delete added;
             return std::unexpected(std::move(recovered.error()));
@@ -48438,7 +49290,9 @@ void hosted<P>::tell(const event& e) {
 namespace coterie::inline v0 {
 
 template <hostable_protocol P>
-std::expected<void, host_error> hosted<P>::recover(any_record_log& log) {
+std::expected<void, host_error> hosted<P>::recover() {
+    if (log_ == nullptr) return {};
+    any_record_log& log = log_->log();
     const auto refuse = [](std::string what, const auto& error) {
         error.append_to(what += ": ");
         return std::unexpected(host_error{host_errc::bad_record, std::move(what)});
@@ -48651,505 +49505,6 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
 #if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 #include <map>
 #include <set>
-
-// <coterie/core/detail/standard_codecs.hpp>
-namespace coterie::inline v0::detail {
-
-template <class T>
-struct default_codec {};
-
-template <class T, class Number>
-struct number_codec {
-    using encoded_as = Number;
-
-    static constexpr void encode(writer& w, T x) {
-        codec<Number>::encode(w, static_cast<Number>(x));
-    }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
-        return r.result(static_cast<T>(r.value<Number>()));
-    }
-};
-
-template <>
-struct default_codec<char> : number_codec<char, std::uint8_t> {};
-
-template <class E>
-    requires std::is_enum_v<E> && requires(std::underlying_type_t<E> number) { E{number}; } &&
-             encodable<std::underlying_type_t<E>>
-struct default_codec<E> : number_codec<E, std::underlying_type_t<E>> {};
-
-template <class Real, class Bits, Bits Infinity, Bits Nan>
-struct real_codec {
-
-    static constexpr Bits canonical(Bits bits) noexcept {
-        const Bits magnitude = bits & (~Bits{0} >> 1);
-        if (magnitude == 0) return 0;
-        return magnitude > Infinity ? Nan : bits;
-    }
-    static constexpr void encode(writer& w, Real x) { w.fixed(canonical(std::bit_cast<Bits>(x))); }
-    static constexpr std::expected<Real, decode_error> decode(reader& r) {
-        const Bits bits = r.fixed<Bits>();
-        if (bits != canonical(bits)) return r.fail(decode_errc::invalid_value);
-        return r.result(std::bit_cast<Real>(bits));
-    }
-};
-
-template <std::same_as<float> Real>
-struct default_codec<Real> : real_codec<Real, std::uint32_t, 0x7F800000, 0x7FC00000> {};
-template <std::same_as<double> Real>
-struct default_codec<Real>
-    : real_codec<Real, std::uint64_t, 0x7FF0000000000000, 0x7FF8000000000000> {};
-
-template <template <class, class> class Duration, class Rep, class Period>
-    requires requires(const Duration<Rep, Period>& x) {
-        typename Duration<Rep, Period>::period;
-        { x.count() } -> std::same_as<Rep>;
-    } && encodable<Rep>
-struct default_codec<Duration<Rep, Period>> {
-    using type = Duration<Rep, Period>;
-
-    static constexpr void encode(writer& w, const type& x) { codec<Rep>::encode(w, x.count()); }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
-        return r.result(type(r.value<Rep>()));
-    }
-};
-
-template <template <class, class> class Time, class Clock, class Duration>
-    requires requires(const Time<Clock, Duration>& x) {
-        { x.time_since_epoch() } -> std::same_as<Duration>;
-    } && encodable<Duration>
-struct default_codec<Time<Clock, Duration>> {
-    using type = Time<Clock, Duration>;
-    using encoded_as = Duration;
-
-    static constexpr void encode(writer& w, const type& x) {
-        codec<Duration>::encode(w, x.time_since_epoch());
-    }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
-        return r.result(type(r.value<Duration>()));
-    }
-};
-
-inline void write_sorted(writer& w, std::span<const std::byte> bytes,
-                         std::span<const std::size_t> ends) {
-    using part = std::span<const std::byte>;
-    if (ends.empty()) return;
-    std::vector<part> parts(ends.size());
-    for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
-        parts[i] = bytes.subspan(begin, ends[i] - begin);
-
-    std::qsort(parts.data(), parts.size(), sizeof(part), [](const void* a, const void* b) {
-        return compare_bytes(*static_cast<const part*>(a), *static_cast<const part*>(b));
-    });
-    for (const part p : parts) w.raw(p);
-}
-
-template <class C>
-concept keyed_container = requires(C& x, typename C::value_type element) {
-    typename C::key_type;
-    x.insert(x.end(), std::move(element)) != x.end();
-    x.size();
-};
-template <class C>
-concept map_container = keyed_container<C> && requires { typename C::mapped_type; };
-template <class C>
-concept unordered_container = keyed_container<C> && requires { typename C::hasher; };
-template <class C>
-concept sequence_container = requires(C& x, typename C::value_type element) {
-    x.push_back(std::move(element));
-    x.begin() != x.end();
-    x.size();
-};
-template <class C>
-concept forward_container = requires(C& x, typename C::value_type element) {
-    x.insert_after(x.before_begin(), std::move(element));
-    x.reverse();
-};
-
-template <class C, class Element>
-struct container_codec {
-    using encoded_as = std::vector<Element>;
-
-    static void encode(writer& w, const C& x) {
-        std::size_t size = 0;
-        if constexpr (forward_container<C>) {
-            for (auto at = x.begin(); at != x.end(); ++at) ++size;
-        } else {
-            size = x.size();
-        }
-        w.varint(size);
-        if constexpr (unordered_container<C>) {
-            std::vector<std::byte> bytes;
-            std::vector<std::size_t> ends;
-            writer unsorted(bytes);
-            for (const auto& element : x) {
-                write(unsorted, element);
-                ends.push_back(bytes.size());
-            }
-            write_sorted(w, bytes, ends);
-        } else {
-            for (const auto& element : x) write(w, element);
-        }
-    }
-
-    static std::expected<C, decode_error> decode(reader& r) {
-        const std::size_t size = r.count();
-        if (!count_memory(r, size)) return std::unexpected(r.error());
-        C x;
-        std::span<const std::byte> previous;
-        for (std::size_t i = 0; i < size; ++i) {
-            const std::size_t begin = r.offset();
-            auto element = r.read<Element>();
-            if (!element.has_value() || (r.offset() == begin && !decode_no_bytes(r))) break;
-            const auto bytes = r.read_since(begin);
-            const bool is_sorted = !unordered_container<C> || compare_bytes(previous, bytes) <= 0;
-            if (!is_sorted || !append(x, *std::move(element)))
-                return std::unexpected(decode_error{decode_errc::invalid_value, begin});
-            previous = bytes;
-        }
-        if constexpr (forward_container<C>) x.reverse();
-        return r.result(std::move(x));
-    }
-
-private:
-    static void write(writer& w, const auto& element) {
-        if constexpr (map_container<C>) {
-
-            const std::size_t begin = w.size();
-            codec<typename C::key_type>::encode(w, element.first);
-            codec<typename C::mapped_type>::encode(w, element.second);
-            if (w.size() == begin) w.boolean(false);
-        } else {
-            encode_element<Element>(w, element);
-        }
-    }
-
-    static bool count_memory(reader& r, std::size_t size) {
-        if constexpr (sequence_container<C> && requires(C& x) { x[0]; }) {
-            if constexpr (requires(C& x) { x.pop_front(); }) {
-#ifdef __GLIBCXX__
-
-                r.count_memory(2, 640 + sizeof(Element));
-#else
-
-                r.count_memory(1, 128);
-                if (size > 0) r.count_memory(16, 256 + sizeof(Element));
-#endif
-            }
-
-            return r.count_memory(size, 3 * sizeof(Element));
-        } else {
-
-            return r.count_memory(size, sizeof(Element) + 6 * sizeof(void*));
-        }
-    }
-
-    static bool append(C& x, Element&& element) {
-        if constexpr (forward_container<C>) {
-            x.push_front(std::move(element));
-            return true;
-        } else {
-            const auto size = x.size();
-            if constexpr (keyed_container<C>) {
-                auto at = x.insert(x.end(), std::move(element));
-                if (!unordered_container<C> && ++at != x.end()) return false;
-            } else {
-                x.push_back(std::move(element));
-            }
-            return x.size() > size;
-        }
-    }
-};
-
-template <template <class...> class C, class T, class... Rest>
-    requires std::same_as<typename C<T, Rest...>::value_type, T> &&
-             (sequence_container<C<T, Rest...>> || forward_container<C<T, Rest...>> ||
-              keyed_container<C<T, Rest...>>) &&
-             encodable<T>
-struct default_codec<C<T, Rest...>> : container_codec<C<T, Rest...>, T> {};
-
-template <template <class...> class C, class Key, class Value, class... Rest>
-    requires map_container<C<Key, Value, Rest...>> && encodable<Key> && encodable<Value>
-struct default_codec<C<Key, Value, Rest...>>
-    : container_codec<C<Key, Value, Rest...>, std::pair<Key, Value>> {};
-
-template <template <class...> class Tuple, class... T>
-    requires(std::tuple_size<Tuple<T...>>::value == sizeof...(T)) &&
-            (encodable_with_default<T> && ...)
-struct default_codec<Tuple<T...>> {
-    static constexpr void encode(writer& w, const Tuple<T...>& x) {
-        [&]<std::size_t... I>(std::index_sequence<I...>) {
-            using std::get;
-            (codec<T>::encode(w, get<I>(x)), ...);
-        }(std::index_sequence_for<T...>());
-    }
-    static constexpr std::expected<Tuple<T...>, decode_error> decode(reader& r) {
-
-        return r.result(Tuple<T...>{r.value<T>()...});
-    }
-};
-
-constexpr std::size_t read_field_count(reader& r, std::size_t known) noexcept {
-    const std::uint64_t count = r.varint();
-    if (count > known) (void)r.fail(decode_errc::unsupported_version);
-    return r.ok() ? static_cast<std::size_t>(count) : 0;
-}
-
-template <class T>
-concept variant_alternative = encodable<T> || (std::is_empty_v<T> && std::is_aggregate_v<T>);
-
-template <template <class...> class Variant, class... T>
-    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); } &&
-             (variant_alternative<T> && ...)
-struct default_codec<Variant<T...>> {
-    using type = Variant<T...>;
-
-    static constexpr void encode(writer& w, const type& x) {
-        COTERIE_ASSERT(!x.valueless_by_exception());
-        w.varint(x.index());
-        [&]<std::size_t... I>(std::index_sequence<I...>) {
-            using std::get;
-            ((x.index() == I ? write(w, get<I>(x)) : void()), ...);
-        }(std::index_sequence_for<T...>());
-    }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
-        const std::uint64_t index = r.varint();
-        if (index >= sizeof...(T)) return r.fail(decode_errc::unsupported_version);
-        return [&]<std::size_t... I>(std::index_sequence<I...>) {
-            using read_function = std::expected<type, decode_error> (*)(reader&);
-            constexpr read_function readers[] = {&read<I, T>...};
-            return readers[index](r);
-        }(std::index_sequence_for<T...>());
-    }
-
-private:
-    template <class U>
-    static constexpr void write(writer& w, const U& x) {
-        if constexpr (encodable<U>) {
-            codec<U>::encode(w, x);
-        } else {
-            w.varint(0);
-        }
-    }
-
-    template <std::size_t I, class U>
-    static constexpr std::expected<type, decode_error> read(reader& r) {
-        if constexpr (encodable<U>) {
-            auto x = r.read<U>();
-            if (!x.has_value()) return std::unexpected(x.error());
-            return type(std::in_place_index<I>, *std::move(x));
-        } else {
-            read_field_count(r, 0);
-            return r.result(type(std::in_place_index<I>));
-        }
-    }
-};
-
-}
-
-// <coterie/core/detail/fields_codec.hpp>
-namespace coterie::inline v0::detail {
-
-template <class T>
-concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
-
-template <class T>
-concept describes_its_defaults = requires { T::has_constant_defaults; };
-
-enum class defaults_are : std::uint8_t {
-    constant,
-    unknown,
-    computed
-};
-
-template <class T>
-consteval defaults_are kind_of_defaults() {
-    if constexpr (describes_its_defaults<T>) {
-        return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
-    } else {
-        return has_constant_default<T> ? defaults_are::constant : defaults_are::unknown;
-    }
-}
-
-class field_default {
-public:
-    template <class Field>
-    field_default(const Field& x, defaults_are kind)
-        : bytes_(bytes_of(x, false)),
-          bytes_in_key_(bytes_of(x, true)),
-
-          is_constant_(kind == defaults_are::constant ||
-                       (kind == defaults_are::unknown && is_zero(bytes_))),
-          is_computed_(kind == defaults_are::computed) {
-        reader r(bytes_);
-        (void)r.read<Field>();
-        memory_ = r.limits().max_memory - wire_access::memory_left(r);
-    }
-
-    [[nodiscard]] bool is_implied(std::span<const std::byte> field) const noexcept {
-        return is_constant_ && compare_bytes(bytes_, field) == 0;
-    }
-
-    [[nodiscard]] bool is_omitted(std::span<const std::byte> field) const noexcept {
-        if (is_encoding_key) return !is_computed_ && compare_bytes(bytes_in_key_, field) == 0;
-        return is_implied(field);
-    }
-
-    [[nodiscard]] std::size_t memory() const noexcept { return memory_; }
-
-private:
-    template <class Field>
-    static std::vector<std::byte> bytes_of(const Field& x, bool is_in_key) {
-        const key_encoding scope(is_in_key);
-        std::vector<std::byte> bytes;
-        bytes.reserve(16);
-        writer w(bytes);
-        codec<Field>::encode(w, x);
-        return bytes;
-    }
-
-    static bool is_zero(std::span<const std::byte> bytes) noexcept {
-        std::byte bits{0};
-        for (const std::byte b : bytes) bits |= b;
-        return bits == std::byte{0};
-    }
-
-    std::vector<std::byte> bytes_;
-    std::vector<std::byte> bytes_in_key_;
-    bool is_constant_;
-    bool is_computed_;
-    std::size_t memory_ = 0;
-};
-
-class field_writer {
-public:
-    field_writer(writer& w, const field_default* defaults)
-        : w_(&w), defaults_(defaults), begin_(w.size()), end_(begin_ + 1) {
-        w.varint(0);
-    }
-
-    template <class Field>
-    void write(const Field& x) {
-        const std::size_t begin = w_->size();
-        codec<Field>::encode(*w_, x);
-        if (defaults_[written_++].is_omitted(w_->written_since(begin))) return;
-        wire_access::output(*w_)[begin_] = static_cast<std::byte>(written_);
-        end_ = w_->size();
-    }
-
-    void finish() { wire_access::output(*w_).resize(end_); }
-
-private:
-    writer* w_;
-    const field_default* defaults_;
-    std::size_t begin_, end_;
-    std::size_t written_ = 0;
-};
-
-class field_reader {
-public:
-    field_reader(reader& r, const field_default* defaults, std::size_t known) noexcept
-        : r_(&r), defaults_(defaults), present_(read_field_count(r, known)) {}
-
-    template <class Field>
-    void read(Field& x) {
-        const field_default& unset = defaults_[read_++];
-        if (read_ > present_) {
-
-            r_->count_memory(1, unset.memory());
-            return;
-        }
-        const std::size_t begin = r_->offset();
-        auto value = r_->read<Field>();
-        if (!value.has_value()) return;
-        x = *std::move(value);
-
-        if (read_ == present_ && unset.is_implied(r_->read_since(begin)))
-            (void)r_->fail(decode_errc::invalid_value);
-    }
-
-private:
-    reader* r_;
-    const field_default* defaults_;
-    std::size_t present_;
-    std::size_t read_ = 0;
-};
-
-template <class T>
-struct fields_codec {
-    static void encode(writer& w, const T& x) {
-        field_writer out(w, defaults());
-        x.coterie_fields()([&](const auto&... fields) { (out.write(fields), ...); });
-        out.finish();
-    }
-
-    static std::expected<T, decode_error> decode(reader& r) {
-        T x = T();
-        x.coterie_fields()([&](auto&... fields) {
-            [[maybe_unused]] field_reader in(r, defaults(), sizeof...(fields));
-            (in.read(fields), ...);
-        });
-        return r.result(std::move(x));
-    }
-
-private:
-
-    static const field_default* defaults() {
-        static const field_default* const all = make_defaults();
-        return all;
-    }
-
-    static const field_default* make_defaults() {
-        const T x = T();
-        x.coterie_check_fields();
-        const field_default* all = nullptr;
-        x.coterie_fields()([&]<class... Field>(const Field&... fields) {
-            static_assert(sizeof...(Field) > 0 || std::is_empty_v<T>,
-                          "COTERIE_FIELDS must name every member");
-            static_assert(sizeof...(Field) < 128, "COTERIE_FIELDS takes at most 127 fields");
-            static_assert((encodable<Field> && ...),
-                          "a field has no codec: give a struct COTERIE_FIELDS, give an enum an "
-                          "underlying type, or specialise coterie::codec");
-
-            static_assert(kind_of_defaults<T>() != defaults_are::unknown ||
-                              !std::is_aggregate_v<T> || !(has_constant_default<Field> && ...),
-                          "the default member values of a struct with COTERIE_FIELDS must be "
-                          "constants, unless it declares `static constexpr bool "
-                          "has_constant_defaults = false;`");
-            if constexpr (sizeof...(Field) > 0) {
-                all = new field_default[sizeof...(Field)]{
-                    field_default(fields, kind_of_defaults<T>())...};
-            }
-        });
-        return all;
-    }
-};
-
-}
-
-// <coterie/core/fields.hpp>
-#define COTERIE_FIELDS(...)                                                                        \
-    _Pragma("GCC diagnostic push")                                                                 \
-    _Pragma("GCC diagnostic ignored \"-Wshadow\"")                                                 \
-    void coterie_check_fields() const {                                                            \
-        __VA_OPT__([[maybe_unused]] const auto& [__VA_ARGS__] = *this;)     \
-    }                                                                                              \
-    _Pragma("GCC diagnostic pop")                                                                  \
-    [[nodiscard, maybe_unused]] auto coterie_fields() {                                            \
-        return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
-    }                                                                                              \
-    [[nodiscard, maybe_unused]] auto coterie_fields() const {                                      \
-        return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
-    }
-
-namespace coterie::inline v0 {
-
-template <class T>
-struct codec
-    : std::conditional_t<detail::has_fields<T>, detail::fields_codec<T>, detail::default_codec<T>> {
-};
-
-}
 
 // <coterie/core/detail/paxos.hpp>
 namespace coterie::inline v0::detail {
@@ -60974,6 +61329,1129 @@ private:
 
 }
 
+// <coterie/crdt/detail/replicator/lineage.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+struct stored_lineage {
+    causality::replica_id name;
+    std::vector<std::string> witnesses;
+};
+
+class lineage {
+public:
+    [[nodiscard]] const stored_lineage& stored() const noexcept { return stored_; }
+    [[nodiscard]] const causality::replica_id& name() const noexcept { return stored_.name; }
+
+    [[nodiscard]] causality::replica_id second_name() const noexcept {
+        return {name().id, name().incarnation + 1};
+    }
+
+    [[nodiscard]] causality::replica_id active_name(const g_counter<>& versions) const {
+        return versions.value_of(second_name()) % 2 == 0 ? name() : second_name();
+    }
+
+    template <class Counter>
+    [[nodiscard]] bool appears_in(const Counter& counter) const {
+        return std::ranges::any_of(counter_access::tables(counter), [this](const auto* table) {
+            return table->at(name()) > 0 || table->at(second_name()) > 0;
+        });
+    }
+
+    [[nodiscard]] bool is_owned() const noexcept { return is_owned_; }
+
+    [[nodiscard]] bool is_changed() const noexcept { return is_changed_; }
+    void mark_stored() noexcept { is_changed_ = false; }
+
+    void begin(stored_lineage stored, const causality::replica_id& me) {
+        last_name_ = me;
+
+        if (stored.name.id != me.id) return renew();
+        stored_ = std::move(stored);
+    }
+
+    void own() noexcept { is_owned_ = true; }
+
+    void renew() noexcept {
+        last_name_.incarnation = coterie::detail::mix64(last_name_.incarnation + 1);
+        stored_.name = last_name_;
+        is_owned_ = true;
+        is_changed_ = true;
+    }
+
+    void add_witness(const std::string& peer) {
+        const auto place = std::ranges::lower_bound(stored_.witnesses, peer);
+        if (place != stored_.witnesses.end() && *place == peer) return;
+        stored_.witnesses.insert(place, peer);
+        is_changed_ = true;
+    }
+
+    void forget_witnesses_but(std::vector<std::string> peers) {
+        if (peers == stored_.witnesses) return;
+        stored_.witnesses = std::move(peers);
+        renew();
+    }
+
+private:
+    stored_lineage stored_;
+    causality::replica_id last_name_;
+    bool is_owned_ = false;
+    bool is_changed_ = true;
+};
+
+}
+
+// <coterie/crdt/detail/replicator/shared_state.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <delta_lattice State>
+struct shared_state {
+    State value{};
+
+    g_counter<> versions{};
+
+    bool is_second_hand = false;
+
+    void merge(const shared_state& other) {
+        value.merge(other.value);
+        versions.merge(other.versions);
+        is_second_hand = is_second_hand || other.is_second_hand;
+    }
+    [[nodiscard]] shared_state delta_since(const shared_state& other) const {
+        return {value.delta_since(other.value), versions.delta_since(other.versions),
+                is_second_hand};
+    }
+    friend bool operator<=(const shared_state& a, const shared_state& b) {
+        return a.versions <= b.versions && a.value <= b.value;
+    }
+    friend bool operator==(const shared_state& a, const shared_state& b) {
+        return a.versions == b.versions && a.value == b.value;
+    }
+};
+
+template <class State>
+inline constexpr bool is_flat<shared_state<State>> = is_flat<State>;
+
+template <class State>
+struct reused_dots<shared_state<State>> {
+    [[nodiscard]] static bool exist(const shared_state<State>& a, const shared_state<State>& b) {
+        return reused_dots<State>::exist(a.value, b.value);
+    }
+};
+
+}
+
+template <class State>
+struct coterie::codec<coterie::crdt::detail::shared_state<State>> {
+    using shared = crdt::detail::shared_state<State>;
+
+    static void encode(writer& w, const shared& x) {
+        w.boolean(x.is_second_hand);
+        encode_to(w, x.versions);
+        encode_to(w, x.value);
+    }
+    static std::expected<shared, decode_error> decode(reader& r) {
+        shared x;
+        x.is_second_hand = r.boolean();
+        x.versions = r.value<crdt::g_counter<>>();
+        x.value = r.value<State>();
+        return r.result(std::move(x));
+    }
+};
+
+// <coterie/crdt/detail/replicator/delta_log.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+struct log_entry {
+    std::vector<std::byte> bytes;
+};
+
+template <delta_lattice State>
+class delta_log {
+public:
+    using shared = shared_state<State>;
+
+    delta_log(std::size_t max_record, std::size_t snapshot_after_bytes)
+        : max_record_(max_record), snapshot_after_bytes_(snapshot_after_bytes) {}
+
+    [[nodiscard]] persist_token last() const noexcept { return last_; }
+    [[nodiscard]] std::uint64_t snapshots() const noexcept { return snapshots_; }
+
+    std::expected<void, std::string> read(persist_token token, const log_entry& entry,
+                                          bool is_snapshot, shared& state, stored_lineage& of) {
+        reader r(entry.bytes, coterie::detail::stored_limits());
+        if (r.boolean()) {
+            if (!has_own_signature(r)) return std::unexpected("it holds another type of value");
+            of.name = r.value<causality::replica_id>();
+            of.witnesses = r.value<std::vector<std::string>>();
+        }
+        const auto delta = r.value<shared>();
+        if (!r.finish()) return std::unexpected(to_string(r.error()));
+        state.merge(delta);
+        last_ = token;
+        (is_snapshot ? snapshot_bytes_ : record_bytes_) += entry.bytes.size();
+        return {};
+    }
+
+    template <class Output>
+    void append(const shared& delta, const shared& state, const lineage& of, Output& out) {
+
+        if (out.snapshot.has_value() && token_of_snapshot_ == last_)
+            return snapshot(state, of, out);
+
+        log_entry entry = encode_entry(delta, of.is_changed() ? &of.stored() : nullptr);
+        ++last_;
+        if (entry.bytes.size() > max_record_) {
+            token_of_snapshot_ = last_;
+            return snapshot(state, of, out);
+        }
+        record_bytes_ += entry.bytes.size();
+        out.records.push_back({.token = last_, .record = std::move(entry)});
+
+        if (record_bytes_ >= std::max(snapshot_after_bytes_, snapshot_bytes_))
+            snapshot(state, of, out);
+    }
+
+private:
+    template <class Output>
+    void snapshot(const shared& state, const lineage& of, Output& out) {
+        log_entry entry = encode_entry(state, &of.stored());
+        snapshot_bytes_ = entry.bytes.size();
+        record_bytes_ = 0;
+        ++snapshots_;
+        out.snapshot = {.covers = last_, .snapshot = std::move(entry)};
+    }
+
+    [[nodiscard]] static log_entry encode_entry(const shared& content,
+                                                const stored_lineage* header) {
+        log_entry entry;
+        writer w(entry.bytes);
+        w.boolean(header != nullptr);
+        if (header != nullptr) {
+            signature<State>::write(w);
+            encode_to(w, header->name);
+            encode_to(w, header->witnesses);
+        }
+        encode_to(w, content);
+        return entry;
+    }
+
+    [[nodiscard]] static bool has_own_signature(reader& r) {
+        std::vector<std::byte> bytes;
+        writer w(bytes);
+        signature<State>::write(w);
+        reader own(bytes);
+        check_tree(own, r);
+        return r.ok();
+    }
+
+    std::size_t max_record_;
+    std::size_t snapshot_after_bytes_;
+    persist_token last_ = 0;
+    persist_token token_of_snapshot_ =
+        0;
+    std::size_t record_bytes_ = 0;
+    std::size_t snapshot_bytes_ = 0;
+    std::uint64_t snapshots_ = 0;
+};
+
+}
+
+template <>
+struct coterie::codec<coterie::crdt::detail::log_entry> {
+    using entry = crdt::detail::log_entry;
+
+    static void encode(writer& w, const entry& x) { w.raw(x.bytes); }
+    static std::expected<entry, decode_error> decode(reader& r) {
+        const auto bytes = r.raw(r.remaining());
+        return r.result(entry{{bytes.begin(), bytes.end()}});
+    }
+};
+
+// <coterie/crdt/detail/replicator/mesh_message.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+struct progress_report {
+    std::uint64_t session = 0;
+
+    std::map<std::uint64_t, std::uint64_t> confirmed;
+
+    friend bool operator==(const progress_report&, const progress_report&) = default;
+};
+
+template <delta_lattice State>
+struct mesh_message {
+    std::optional<anti_entropy_message<shared_state<State>>> exchange = std::nullopt;
+    std::optional<progress_report> report = std::nullopt;
+
+    [[nodiscard]] bool is_request() const noexcept {
+        return !exchange.has_value() && !report.has_value();
+    }
+
+    friend bool operator==(const mesh_message&, const mesh_message&) = default;
+};
+
+}
+
+template <>
+struct coterie::codec<coterie::crdt::detail::progress_report> {
+    using report = crdt::detail::progress_report;
+
+    static void encode(writer& w, const report& x) {
+        w.fixed(x.session);
+        w.varint(x.confirmed.size());
+        for (const auto& [session, number] : x.confirmed) {
+            w.fixed(session);
+            w.varint(number);
+        }
+    }
+    static std::expected<report, decode_error> decode(reader& r) {
+        report x;
+        x.session = r.fixed<std::uint64_t>();
+        for (std::size_t left = r.count(); left > 0 && r.ok(); --left) {
+            const auto session = r.fixed<std::uint64_t>();
+            if (!x.confirmed.empty() && session <= x.confirmed.rbegin()->first)
+                r.fail(decode_errc::invalid_value);
+            x.confirmed[session] = r.varint();
+        }
+        return r.result(std::move(x));
+    }
+};
+
+template <class State>
+struct coterie::codec<coterie::crdt::detail::mesh_message<State>> {
+    using message = crdt::detail::mesh_message<State>;
+
+    static void encode(writer& w, const message& m) {
+        encode_to(w, m.exchange);
+        encode_to(w, m.report);
+    }
+    static std::expected<message, decode_error> decode(reader& r) {
+        message m;
+        m.exchange = r.value<decltype(m.exchange)>();
+        m.report = r.value<decltype(m.report)>();
+        return r.result(std::move(m));
+    }
+};
+
+// <coterie/crdt/detail/replicator/delta_mesh.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <delta_lattice State>
+class delta_mesh {
+public:
+    using shared = shared_state<State>;
+    using message = mesh_message<State>;
+
+    using output = protocol_output<std::string, message, shared>;
+
+    delta_mesh(const std::vector<std::string>& names, const anti_entropy_options& options,
+               std::chrono::nanoseconds relay_delay)
+        : exchange_(0, {}, shared{.is_second_hand = true}, options), relay_delay_(relay_delay) {
+        exchange_.forwards_ = false;
+        for (const std::string& name : names) add_peer(name);
+    }
+
+    void run_on(std::uint64_t session, std::size_t max_message) {
+        exchange_.session_ = session;
+        std::size_t& part = exchange_.options_.max_part_bytes;
+        part = std::min(part, max_message / 2 + 1);
+    }
+
+    [[nodiscard]] shared& state() noexcept { return exchange_.state_; }
+    [[nodiscard]] const shared& state() const noexcept { return exchange_.state_; }
+
+    std::uint64_t publish(shared delta, steady_time now) {
+        enqueue(std::move(delta), {}, now);
+        return exchange_.next_;
+    }
+
+    void relay_all(steady_time now) { relay(steady_time::max(), now); }
+
+    void add_peer(const std::string& name) {
+        exchange_.add_peer(name);
+        links_.try_emplace(name, link{.next_held = end_of_held()});
+    }
+    void remove_peer(const std::string& name) {
+        exchange_.remove_peer(name);
+        links_.erase(name);
+    }
+    [[nodiscard]] bool has_peer(const std::string& name) const { return links_.contains(name); }
+    [[nodiscard]] std::vector<std::string> peers() const {
+        std::vector<std::string> names;
+        names.reserve(links_.size());
+        for (const auto& entry : links_) names.push_back(entry.first);
+        return names;
+    }
+
+    [[nodiscard]] bool has_state_of(const std::string& name) const {
+        const auto found = links_.find(name);
+        return found != links_.end() && found->second.has_sent_state;
+    }
+
+    [[nodiscard]] std::vector<std::uint64_t> confirmed() const {
+        std::vector<std::uint64_t> numbers;
+        numbers.reserve(links_.size());
+        for (const peer& p : exchange_.peers_) numbers.push_back(confirmed_by(p));
+        std::sort(numbers.rbegin(), numbers.rend());
+        return numbers;
+    }
+
+    std::expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
+                                                   steady_time now, output& out);
+    void tick(steady_time now, output& out);
+
+    [[nodiscard]] steady_time next_deadline() const noexcept {
+        return std::min(review_at_, exchange_.next_deadline().value_or(steady_time::max()));
+    }
+
+    [[nodiscard]] anti_entropy_status status() const noexcept { return exchange_.status(); }
+    [[nodiscard]] std::uint64_t relayed() const noexcept { return relayed_; }
+
+private:
+    using exchange = anti_entropy<shared, std::string>;
+    using peer = typename exchange::peer;
+
+    struct link {
+        std::uint64_t next_held = 0;
+        std::optional<progress_report> report = std::nullopt;
+        bool has_sent_state = false;
+    };
+    struct held_delta {
+        shared delta;
+        std::string sender;
+        std::uint64_t session;
+        std::uint64_t up_to;
+        steady_time relay_at;
+    };
+
+    [[nodiscard]] static std::uint64_t confirmed_by(const peer& p) noexcept {
+        return p.lacks_state() ? 0 : p.confirmed;
+    }
+    [[nodiscard]] std::uint64_t end_of_held() const noexcept { return first_held_ + held_.size(); }
+    [[nodiscard]] const held_delta& held_at(std::uint64_t position) const {
+        return held_[static_cast<std::size_t>(position - first_held_)];
+    }
+
+    void enqueue(shared delta, delta_route<std::string> to, steady_time now) {
+        exchange_.make_room();
+        exchange_.buffer(std::move(delta), std::move(to));
+        exchange_.wake(now);
+    }
+    void take_report(link& from, const progress_report& report) const;
+    [[nodiscard]] std::optional<steady_time> relay_time(const held_delta& held,
+                                                        const peer& to) const;
+    void relay(steady_time due_by, steady_time now);
+    void relay_to(const peer& to, std::uint64_t& position, steady_time due_by, steady_time now);
+    [[nodiscard]] progress_report progress() const;
+    void report_progress(output& out);
+    bool request_reports(output& out) const;
+
+    static void send_report(const std::string& to, const progress_report& report, output& out) {
+        out.messages.push_back({.to = to, .message = {.report = report}, .via = channel::stream});
+    }
+    void pass_messages(output& out);
+
+    exchange exchange_;
+    typename exchange::output exchanged_;
+    std::chrono::nanoseconds relay_delay_;
+    std::map<std::string, link> links_;
+    std::deque<held_delta> held_;
+    std::uint64_t first_held_ = 0;
+    progress_report reported_;
+    steady_time review_at_ = steady_time::max();
+    std::uint64_t relayed_ = 0;
+};
+
+template <delta_lattice State>
+std::expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
+                                                                  const message& m, steady_time now,
+                                                                  output& out) {
+    const peer* const sender = exchange_.find(from);
+    if (sender == nullptr) return exchange_.refuse(anti_entropy_errc::unknown_peer);
+    if (m.report.has_value()) take_report(links_[from], *m.report);
+    if (m.is_request()) send_report(from, progress(), out);
+    if (!m.exchange.has_value()) return {};
+
+    const bool lacked_state = sender->lacks_state();
+    const auto taken = exchange_.receive(from, *m.exchange, now, exchanged_);
+    for (auto& change : exchanged_.events) {
+        held_.push_back({.delta = change.event.delta,
+                         .sender = from,
+                         .session = m.exchange->session,
+                         .up_to = sender->received,
+                         .relay_at = saturating_add(now, relay_delay_)});
+        out.events.push_back(std::move(change.event.delta));
+    }
+    pass_messages(out);
+
+    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
+    review_at_ = std::min(review_at_, exchange_.after_interval(now));
+    return taken;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::take_report(link& from, const progress_report& report) const {
+    const auto own = report.confirmed.find(exchange_.session_);
+    if (own != report.confirmed.end() && own->second > 0) from.has_sent_state = true;
+    from.report = report;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::tick(steady_time now, output& out) {
+    if (now >= review_at_) {
+        relay(now, now);
+        report_progress(out);
+        const bool is_pending = request_reports(out) || !held_.empty();
+        review_at_ = is_pending ? exchange_.after_interval(now) : steady_time::max();
+    }
+    exchange_.tick(now, exchanged_);
+    pass_messages(out);
+}
+
+template <delta_lattice State>
+std::optional<steady_time> delta_mesh<State>::relay_time(const held_delta& held,
+                                                         const peer& to) const {
+    constexpr steady_time at_once = steady_time::min();
+    if (held.sender == to.at) return std::nullopt;
+    const auto sender = links_.find(held.sender);
+    if (held.delta.is_second_hand || sender == links_.end() || !to.session.has_value())
+        return at_once;
+
+    const std::optional<progress_report>& report = sender->second.report;
+    if (!report.has_value() || report->session != held.session) return held.relay_at;
+    const auto confirmed = report->confirmed.find(*to.session);
+    if (confirmed == report->confirmed.end()) return at_once;
+    if (confirmed->second < held.up_to) return held.relay_at;
+    return std::nullopt;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::relay(steady_time due_by, steady_time now) {
+    std::uint64_t first_needed = end_of_held();
+    for (const peer& p : exchange_.peers_) {
+        std::uint64_t& position = links_[p.at].next_held;
+
+        if (!p.is_state_sent()) position = end_of_held();
+        relay_to(p, position, due_by, now);
+        first_needed = std::min(first_needed, position);
+    }
+    for (; first_held_ < first_needed; ++first_held_) held_.pop_front();
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::relay_to(const peer& to, std::uint64_t& position, steady_time due_by,
+                                 steady_time now) {
+    std::uint64_t end_of_due = end_of_held();
+    for (; end_of_due > position; --end_of_due) {
+        const std::optional<steady_time> time = relay_time(held_at(end_of_due - 1), to);
+        if (time.has_value() && *time <= due_by) break;
+    }
+    if (position < end_of_due) {
+        shared missing{.is_second_hand = true};
+        for (; position < end_of_due; ++position) {
+            if (relay_time(held_at(position), to).has_value())
+                missing.merge(held_at(position).delta);
+        }
+        enqueue(std::move(missing), {.only = to.at}, now);
+        ++relayed_;
+    }
+    while (position < end_of_held() && !relay_time(held_at(position), to).has_value()) ++position;
+}
+
+template <delta_lattice State>
+progress_report delta_mesh<State>::progress() const {
+    progress_report report;
+    report.session = exchange_.session_;
+    for (const peer& p : exchange_.peers_) {
+        if (p.session.has_value() && !p.is_silent()) report.confirmed[*p.session] = confirmed_by(p);
+    }
+    return report;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::report_progress(output& out) {
+    progress_report report = progress();
+    if (report == reported_) return;
+    for (const peer& p : exchange_.peers_) {
+        if (!p.lacks_state() && !p.is_silent()) send_report(p.at, report, out);
+    }
+    reported_ = std::move(report);
+}
+
+template <delta_lattice State>
+bool delta_mesh<State>::request_reports(output& out) const {
+    bool is_any_missing = false;
+    for (const peer& p : exchange_.peers_) {
+        if (p.lacks_state() || has_state_of(p.at)) continue;
+        out.messages.push_back({.to = p.at, .message = {}});
+        is_any_missing = true;
+    }
+    return is_any_missing;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::pass_messages(output& out) {
+    for (auto& m : exchanged_.messages)
+        out.messages.push_back(
+            {.to = std::move(m.to), .message = {.exchange = std::move(m.message)}, .via = m.via});
+    exchanged_.clear();
+}
+
+}
+
+// <coterie/crdt/detail/replicator/take_over.hpp>
+namespace coterie::inline v0::crdt::detail {
+
+template <class Value>
+struct inheritance {
+    static constexpr bool has_shares = false;
+    static constexpr bool has_quota = std::same_as<Value, bounded_counter<>>;
+};
+template <class Key, class Value>
+struct inheritance<or_map<Key, Value>> {
+    static constexpr bool has_shares = shareable<typename innermost<Value>::type>;
+    static constexpr bool has_quota = inheritance<Value>::has_quota;
+};
+template <class... Field>
+struct inheritance<std::tuple<Field&...>> {
+    static constexpr bool has_shares = (inheritance<Field>::has_shares || ...);
+    static constexpr bool has_quota = (inheritance<Field>::has_quota || ...);
+};
+template <crdt_struct Struct>
+struct inheritance<Struct> : inheritance<fields_tuple<Struct>> {};
+
+class share_mover {
+public:
+    share_mover(const causality::replica_id& me, const lineage& owned, const g_counter<>& versions)
+        : me_(me), lineage_(&owned), active_(owned.active_name(versions)) {}
+
+    template <class Value>
+    bool move_in(Value& value, Value& delta) {
+        if constexpr (!inheritance<Value>::has_shares) {
+            return false;
+        } else if constexpr (crdt_struct<Value>) {
+            bool has_moved = false;
+            const auto move_field = [&](auto& field, auto& changes) {
+                has_moved = this->move_in(field, changes) || has_moved;
+            };
+            detail::for_each_field(move_field, detail::fields_of(value), detail::fields_of(delta));
+            return has_moved;
+        } else {
+            return move_in_map(value, delta);
+        }
+    }
+
+private:
+    template <class Map>
+    bool move_in_map(Map& map, Map& delta) {
+        const auto next = map.context().next(me_);
+        if (!next.has_value()) return false;
+        next_ = *next;
+        Map moves;
+        auto& state = causal_access::state(moves);
+        state.store() =
+            moved(causal_access::whole(map).store(), causal_access::whole(delta).store());
+        if (events_.empty()) return false;
+        state.context.insert_all(std::exchange(events_, {}));
+        map.merge(moves);
+        delta.merge(moves);
+        return true;
+    }
+
+    template <class Keys>
+        requires requires { typename Keys::inner_type; }
+    Keys moved(const Keys& all, const Keys& changed) {
+        Keys result;
+        for (const auto& entry : changed.entries()) {
+            const auto& key = Keys::key_in(*entry);
+            const auto* const rows = all.find(key);
+            if (rows == nullptr) continue;
+            auto shares = moved(*rows, Keys::read(*entry));
+            if (!shares.is_empty()) result.append(key, std::move(shares));
+        }
+        return result;
+    }
+
+    template <class Counter>
+    auto moved(const dot_values<count_share<Counter>, causality::replica_id>& all,
+               const auto&  ) {
+        count_shares<Counter, causality::replica_id> result;
+        const auto own = std::ranges::find_if(all.entries(), [this](const auto& e) {
+            return e.at.replica == me_ && !e.value().carried.has_value();
+        });
+        if (own == all.entries().end() || next_.counter > causality::max_counter) return result;
+
+        Counter total;
+        for (const auto& e : all.entries()) {
+            const count_share<Counter>& share = e.value();
+            if (!share.carried.has_value() || !lineage_->appears_in(share.carried.read())) continue;
+            total.merge(share.carried.read());
+            events_.push_back(e.at);
+        }
+        const auto tables = counter_access::tables(total);
+        for (std::size_t side = 0; side < tables.size(); ++side) {
+            exact_sum sum;
+            sum.add(tables[side]->at(active_));
+            sum.add(own->value().counts[side]);
+            tables[side]->raise(active_, sum.saturated());
+        }
+        count_share<Counter> share;
+        share.carry(std::move(total));
+        result.insert(next_, std::move(share));
+        events_.push_back(own->at);
+        events_.push_back(next_);
+        ++next_.counter;
+        return result;
+    }
+
+    causality::replica_id me_;
+    const lineage* lineage_;
+    causality::replica_id active_;
+    causality::dot<> next_;
+    std::vector<causality::dot<>> events_;
+};
+
+struct quota_heir {
+    causality::replica_id me;
+
+    template <class Value>
+    bool inherit(Value& value) const {
+        bool has_changed = false;
+        if constexpr (crdt_struct<Value>) {
+            const auto inherit_field = [&](auto& field) {
+                has_changed = this->inherit(field) || has_changed;
+            };
+            detail::for_each_field(inherit_field, detail::fields_of(value));
+        } else if constexpr (inheritance<Value>::has_quota) {
+
+            for (const auto& key : value.keys()) {
+                if (auto trial = value.find_or_default(key); !inherit(trial)) continue;
+                const auto updated =
+                    value.update(me, key, [this](auto& inner) { this->inherit(inner); });
+                has_changed = has_changed || updated.has_value();
+            }
+        }
+        return has_changed;
+    }
+
+    bool inherit(bounded_counter<>& counter) const {
+        std::vector<causality::replica_id> earlier;
+        counter.for_each_move(
+            [&](const auto&  , const causality::replica_id& to, std::uint64_t  ) {
+                if (to.id == me.id && to != me) earlier.push_back(to);
+            });
+        bool has_changed = false;
+        for (const causality::replica_id& owner : earlier) {
+            const std::uint64_t quota = counter.quota(owner);
+            if (quota > 0 && counter.transfer(owner, me, quota).has_value()) has_changed = true;
+        }
+        return has_changed;
+    }
+};
+
+}
+
+// <coterie/replication/detail/replicator/waiting_updates.hpp>
+namespace coterie::inline v0::replication::detail {
+
+class waiting_updates {
+public:
+
+    static constexpr std::uint64_t unpublished = ~std::uint64_t{0};
+
+    [[nodiscard]] std::size_t size() const noexcept { return positions_.size(); }
+
+    void add(std::size_t peers, std::uint64_t update, std::uint64_t position) {
+        positions_[{peers, update}] = position;
+    }
+
+    void lower_to_none(std::uint64_t update) {
+        for (auto group = positions_.begin(); group != positions_.end();) {
+            const std::size_t peers = group->first.first;
+            if (positions_.erase({peers, update}) > 0) return add(0, update, 0);
+            group = positions_.lower_bound({peers + 1, 0});
+        }
+    }
+
+    void publish_at(std::uint64_t position) noexcept {
+        for (auto& entry : positions_) entry.second = std::min(entry.second, position);
+    }
+
+    template <class Done>
+    void release(std::span<const std::uint64_t> confirmed, const Done& done) {
+        for (auto at = positions_.begin(); at != positions_.end();) {
+            const auto [peers, update] = at->first;
+            if (peers > confirmed.size()) return;
+            if (peers == 0 || at->second <= confirmed[peers - 1]) {
+                at = positions_.erase(at);
+                done(update, peers);
+            } else {
+                at = positions_.lower_bound({peers + 1, 0});
+            }
+        }
+    }
+
+private:
+
+    std::map<std::pair<std::size_t, std::uint64_t>, std::uint64_t> positions_;
+};
+
+}
+
+// <coterie/replication/replicator_options.hpp>
+namespace coterie::inline v0::replication {
+
+struct replicator_options {
+
+    std::vector<std::string> peers{};
+
+    bool is_durable = true;
+
+    bool takes_over = true;
+
+    std::chrono::nanoseconds catch_up_time = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds relay_delay = std::chrono::seconds(1);
+
+    std::size_t snapshot_after_bytes = std::size_t{1} << 20;
+
+    crdt::anti_entropy_options
+        exchange{};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        for (const std::string& name : peers) {
+            if (name.empty()) return "peers: expected no empty name";
+        }
+        if (catch_up_time.count() < 0) return "catch_up_time: expected at least 0";
+        if (relay_delay.count() < 0) return "relay_delay: expected at least 0";
+        return exchange.find_bad();
+    }
+};
+
+struct update_options {
+
+    std::size_t replicas = 1;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+}
+
+// <coterie/replication/detail/replicator/call_objects.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class F>
+class update_call : public coterie::detail::call_type<void, crdt::crdt_errc,
+                                                      coterie::detail::call_effect::writes> {
+public:
+    update_call(F change, const update_options& options, std::chrono::nanoseconds timeout)
+        : change_(std::move(change)), options_(options), timeout_(timeout) {}
+
+    std::expected<std::uint64_t, error> begin(auto& replica, steady_time now, auto& out) {
+        const auto number = replica.update(change_, options_, now, out);
+        if (!number.has_value()) return not_applied(call_errc::failed, number.error());
+        replica.catch_up_by(saturating_add(now, timeout_ / 2));
+        return *number;
+    }
+    static std::optional<result> take(const auto&  , const auto&  ) {
+        return result();
+    }
+
+    static coterie::detail::abandoned abandon(auto& replica, std::uint64_t number,
+                                              steady_time  , auto& out) {
+        replica.stop_waiting(number, out);
+        return coterie::detail::abandoned::in_flight;
+    }
+
+private:
+    F change_;
+    update_options options_;
+    std::chrono::nanoseconds timeout_;
+};
+
+template <class State, class Query,
+          class Value = std::decay_t<std::invoke_result_t<Query&, const State&>>>
+class read_call
+    : public coterie::detail::call_type<Value, crdt::crdt_errc, coterie::detail::call_effect::none,
+                                        coterie::detail::call_series::polled> {
+public:
+    using result = call_result<Value, crdt::crdt_errc>;
+
+    explicit read_call(Query query) : query_(std::move(query)) {}
+
+    std::optional<result> poll(const auto& replica, steady_time  , const auto&  ) {
+        if constexpr (std::is_void_v<Value>) {
+            query_(replica.state());
+            return result();
+        } else {
+            return result(std::in_place, query_(replica.state()));
+        }
+    }
+
+private:
+    Query query_;
+};
+
+}
+
+// <coterie/replication/replicator_event.hpp>
+namespace coterie::inline v0::replication {
+
+template <class State>
+struct replicator_event {
+
+    std::optional<State> delta = std::nullopt;
+
+    std::uint64_t acknowledged = 0;
+
+    friend bool operator==(const replicator_event&, const replicator_event&) = default;
+};
+
+struct replicator_status {
+    bool is_durable = false;
+
+    bool is_caught_up = false;
+    std::uint64_t updates = 0;
+    std::uint64_t waiting = 0;
+    std::uint64_t relayed = 0;
+    std::uint64_t snapshots = 0;
+    crdt::anti_entropy_status exchange;
+
+    void append_to(std::string& out) const {
+        append_field(out, "is_durable", is_durable);
+        append_field(out, "is_caught_up", is_caught_up);
+        append_field(out, "updates", updates);
+        append_field(out, "waiting", waiting);
+        append_field(out, "relayed", relayed);
+        append_field(out, "snapshots", snapshots);
+        exchange.append_to(out);
+    }
+
+    friend bool operator==(const replicator_status&, const replicator_status&) = default;
+};
+
+}
+
+// <coterie/replication/replicator_calls.hpp>
+namespace coterie::inline v0::replication {
+
+template <class Front, class State>
+class replicator_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Change, class Token>
+    auto update(Change change, saturated_nanoseconds timeout, Token&& token) const {
+        return update(std::move(change), update_options(), timeout, std::forward<Token>(token));
+    }
+
+    template <class Change, class Token>
+    auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
+                Token&& token) const {
+        return this->make_call(detail::update_call<Change>(std::move(change), options, timeout),
+                               timeout, std::forward<Token>(token));
+    }
+
+    template <class Query, class Token>
+    auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::read_call<State, Query>(std::move(query)), timeout,
+                               std::forward<Token>(token));
+    }
+
+protected:
+    [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
+        const replicator_event<State>& e) {
+        if (e.acknowledged == 0) return std::nullopt;
+        return {{.first = e.acknowledged, .last = e.acknowledged}};
+    }
+};
+
+template <class Hosted, class State>
+class replicator_requests : public replicator_calls<Hosted, State> {
+public:
+
+    [[nodiscard]] const State& state() const noexcept {
+        return static_cast<const Hosted&>(*this).protocol().state();
+    }
+
+    template <class Listener>
+    void on_change(Listener listener) {
+        self().subscribe(
+            [this, listener = std::move(listener)](const replicator_event<State>& e) mutable {
+                if (!e.delta.has_value()) return;
+                if constexpr (std::invocable<Listener&, const State&, const State&>) {
+                    listener(state(), *e.delta);
+                } else {
+                    listener(state());
+                }
+            });
+    }
+
+    void add_peer(const std::string& name) {
+        self().call([&name](auto& replica, steady_time, auto&) { replica.add_peer(name); });
+    }
+
+    void remove_peer(const std::string& name) {
+        self().call([&name](auto& replica, steady_time, auto&) { replica.remove_peer(name); });
+    }
+
+private:
+    [[nodiscard]] Hosted& self() noexcept { return static_cast<Hosted&>(*this); }
+};
+
+}
+
+// <coterie/replication/basic_replicator.hpp>
+namespace coterie::inline v0::replication {
+
+template <crdt::delta_lattice State>
+class replicator {
+    static_assert(
+        encodable<State>,
+        "a replicated value needs a codec: give a struct among its elements COTERIE_FIELDS");
+
+public:
+    using address = std::string;
+    using message = crdt::detail::mesh_message<State>;
+    using event = replicator_event<State>;
+    using error = crdt::anti_entropy_errc;
+    using record = crdt::detail::log_entry;
+    using snapshot = record;
+    using output = protocol_output<address, message, event, record>;
+
+    template <class Front>
+    using hosted_calls = replicator_calls<Front, State>;
+
+    template <class Hosted>
+    using hosted_requests = replicator_requests<Hosted, State>;
+
+    static constexpr bool needs_storage = false;
+
+    explicit replicator(const replicator_options& options = {})
+        : options_(coterie::detail::checked(options)),
+          mesh_(options.peers, options.exchange, options.relay_delay) {}
+
+    [[nodiscard]] const State& state() const noexcept {
+        return draft_.has_value() ? draft_->state.value : mesh_.state().value;
+    }
+
+    [[nodiscard]] const causality::replica_id& own_id() const noexcept { return me_; }
+
+    [[nodiscard]] std::vector<std::string> peers() const { return mesh_.peers(); }
+
+    [[nodiscard]] replicator_status status() const noexcept;
+
+    template <class Change>
+    std::expected<std::uint64_t, crdt::crdt_errc> update(Change&& change,
+                                                         const update_options& options,
+                                                         steady_time now, output& out);
+
+    void stop_waiting(std::uint64_t number, output& out) {
+        waiting_.lower_to_none(number);
+        acknowledge(out);
+    }
+
+    void catch_up_by(steady_time latest) noexcept {
+        drafts_until_ = std::min(drafts_until_, latest);
+    }
+
+    void add_peer(const std::string& name);
+
+    void remove_peer(const std::string& name) {
+        mesh_.remove_peer(name);
+        are_peers_changed_ = true;
+    }
+
+    void run_on(const host_traits& host);
+
+    std::expected<void, std::string> restore(persist_token token, const snapshot& stored);
+
+    std::expected<void, std::string> replay(persist_token token, const record& stored);
+
+    void start(steady_time now, output& out);
+    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                       output& out);
+    void tick(steady_time now, output& out);
+    void persisted(persist_token token, steady_time  , output&  ) { durable_ = token; }
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
+
+    [[nodiscard]] std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(are_peers_changed_, false)) return std::nullopt;
+        return peers();
+    }
+
+    [[nodiscard]] bool is_intact() const noexcept { return is_intact_; }
+
+private:
+    using shared = crdt::detail::shared_state<State>;
+    using inheritance = crdt::detail::inheritance<State>;
+    static constexpr bool needs_witnesses = inheritance::has_shares || inheritance::has_quota;
+
+    static constexpr std::chrono::minutes witness_timeout{1};
+
+    static constexpr std::size_t most_witnesses = 4096;
+
+    struct draft {
+        shared state;
+        shared delta;
+    };
+
+    [[nodiscard]] shared& current() noexcept {
+        return draft_.has_value() ? draft_->state : mesh_.state();
+    }
+    [[nodiscard]] persist_token last_token() const noexcept {
+        return log_.has_value() ? log_->last() : 0;
+    }
+
+    [[nodiscard]] bool may_send() const noexcept { return durable_ >= token_of_tick_; }
+
+    template <class Change>
+    std::expected<shared, crdt::crdt_errc> apply(Change& change);
+    std::uint64_t commit(shared delta, steady_time now, output& out);
+    void acknowledge(output& out);
+    void take_changes(output& out);
+    void store(const shared& delta, output& out);
+    void tell(event e, output& out) const {
+        out.events.push_back({.event = std::move(e), .after = last_token()});
+    }
+    void pass_messages(output& out);
+
+    void begin_lineage();
+    void catch_up(steady_time now, output& out);
+    [[nodiscard]] bool has_state_of_witnesses() const;
+    void take_over(steady_time now, output& out);
+    void publish_draft(steady_time now, output& out);
+    void move_to_lineage(shared& delta);
+    void raise_version(const causality::replica_id& name, shared& delta);
+
+    replicator_options options_;
+    std::string name_;
+    causality::replica_id me_;
+    crdt::detail::delta_mesh<State> mesh_;
+    typename crdt::detail::delta_mesh<State>::output from_mesh_;
+    bool are_peers_changed_ = true;
+    bool are_peers_fixed_ = true;
+
+    std::optional<crdt::detail::delta_log<State>>
+        log_;
+    persist_token durable_ = 0;
+    persist_token token_of_tick_ = 0;
+
+    detail::waiting_updates waiting_;
+    std::uint64_t last_update_ = 0;
+    int changes_on_stack_ = 0;
+    bool is_intact_ = true;
+
+    crdt::detail::stored_lineage recovered_;
+    crdt::detail::lineage lineage_;
+    std::optional<draft> draft_;
+    steady_time drafts_until_{};
+    steady_time forget_witnesses_at_{};
+    bool is_caught_up_ = false;
+    bool has_ticked_ = false;
+};
+
+}
+
 // <coterie/replication/ring_view_codec.hpp>
 namespace coterie::inline v0::replication::detail {
 
@@ -61497,6 +62975,39 @@ private:
     steady_time next_status_;
     ring_status counts_;
 };
+
+}
+
+// <coterie/replication/detail/watch_members.hpp>
+namespace coterie::inline v0::replication::detail {
+
+template <class OnVerdict>
+std::expected<const membership::member_list*, host_error> watch_members(
+    host& node, membership::swim_options options, OnVerdict on_verdict) {
+    constexpr std::string_view name = "members";
+    const auto on_gossip = [on_verdict](const membership::swim_event& e) {
+        using kind = membership::swim_event_kind;
+        const bool is_back = e.what == kind::joined || e.what == kind::restarted;
+        const bool is_gone =
+            e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
+        if (is_back || is_gone) on_verdict(e.member, is_back);
+    };
+    if (node.runs<membership::split_brain_resolver>(name)) {
+        auto& resolver = *node.find<membership::split_brain_resolver>(name);
+        resolver.subscribe([on_gossip](const membership::resolver_event& e) {
+            if (e.what == membership::resolver_event_kind::gossip) on_gossip(e.gossip);
+        });
+        return &resolver.protocol().members();
+    }
+    if (!node.runs<membership::swim>(name)) {
+        const membership::swim_identity self{.name = node.name(), .address = node.address()};
+        const auto added = node.add(name, membership::swim(self, std::move(options)));
+        if (!added.has_value()) return std::unexpected(added.error());
+    }
+    auto& swim = *node.find<membership::swim>(name);
+    swim.subscribe(on_gossip);
+    return &swim.protocol().members();
+}
 
 }
 
@@ -64599,7 +66110,6 @@ private:
 
     explicit clustered_map(host& node) : node_(&node) {}
     std::expected<void, host_error> follow_members(membership::swim_options options);
-    void on_member(const membership::swim_event& e) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -64641,35 +66151,14 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 template <class Key, replicated_value Value>
 std::expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
-    constexpr std::string_view name = "members";
-    if (node_->runs<membership::split_brain_resolver>(name)) {
-        auto& resolver = *node_->find<membership::split_brain_resolver>(name);
-        members_ = &resolver.protocol().members();
-        resolver.subscribe([*this](const membership::resolver_event& e) {
-            if (e.what == membership::resolver_event_kind::gossip) on_member(e.gossip);
-        });
-        return {};
-    }
-    if (!node_->runs<membership::swim>(name)) {
-        for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-        const membership::swim_identity self{.name = node_->name(), .address = node_->address()};
-        const auto added = node_->add(name, membership::swim(self, std::move(options)));
-        if (!added.has_value()) return std::unexpected(added.error());
-    }
-    auto& swim = *node_->find<membership::swim>(name);
-    members_ = &swim.protocol().members();
-    swim.subscribe([*this](const membership::swim_event& e) { on_member(e); });
+    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
+    const auto on_verdict = [map = map_](const std::string& name, bool is_up) {
+        map->call([&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up, now); });
+    };
+    const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
+    if (!members.has_value()) return std::unexpected(members.error());
+    members_ = *members;
     return {};
-}
-
-template <class Key, replicated_value Value>
-void clustered_map<Key, Value>::on_member(const membership::swim_event& e) const {
-    using kind = membership::swim_event_kind;
-    const bool is_back = e.what == kind::joined || e.what == kind::restarted;
-    const bool is_gone = e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
-    if (!is_back && !is_gone) return;
-    map_->call(
-        [&](map_type& m, steady_time now, auto&) { m.set_reachable(e.member, is_back, now); });
 }
 
 template <class Key, replicated_value Value>
@@ -64692,6 +66181,325 @@ void clustered_map<Key, Value>::report_progress(std::uint64_t number) const {
         r.report(number, store.complete, store.ranges, store.ready_for == number, now);
     });
     node_->after(report_interval, [*this, number] { report_progress(number); });
+}
+
+}
+
+// <coterie/replication/impl/replicator/catch_up.hpp>
+namespace coterie::inline v0::replication {
+
+template <crdt::delta_lattice State>
+void replicator<State>::begin_lineage() {
+
+    if (!log_.has_value()) recovered_.name = {.id = me_.id};
+    lineage_.begin(std::exchange(recovered_, {}), me_);
+    const bool is_unused = !lineage_.appears_in(mesh_.state().versions);
+    if (log_.has_value() ? is_unused : peers().empty()) lineage_.renew();
+    if constexpr (needs_witnesses) {
+        for (const std::string& name : peers()) lineage_.add_witness(name);
+    }
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::catch_up(steady_time now, output& out) {
+    if (!is_caught_up_ && now >= forget_witnesses_at_) {
+        forget_witnesses_at_ = saturating_add(now, witness_timeout);
+        if constexpr (needs_witnesses) lineage_.forget_witnesses_but(peers());
+    }
+    if (!is_caught_up_ && has_state_of_witnesses()) {
+        is_caught_up_ = true;
+        if (options_.takes_over) take_over(now, out);
+    }
+    if (lineage_.is_owned() || now >= drafts_until_) publish_draft(now, out);
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::has_state_of_witnesses() const {
+    const std::vector<std::string> present = peers();
+
+    if (present.empty() && !are_peers_fixed_) return false;
+    const auto has_state = [this](const std::string& name) { return mesh_.has_state_of(name); };
+    return std::ranges::all_of(present, has_state) &&
+           std::ranges::all_of(lineage_.stored().witnesses, has_state);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::take_over(steady_time now, output& out) {
+
+    if (!log_.has_value() && !are_peers_fixed_ && !lineage_.is_owned()) lineage_.renew();
+    if (inheritance::has_shares && !lineage_.is_owned()) {
+        lineage_.own();
+
+        shared claim;
+        raise_version(lineage_.second_name(), claim);
+        commit(std::move(claim), now, out);
+    }
+    if constexpr (inheritance::has_quota) {
+        const auto inherit = [](State& value, const causality::replica_id& me) {
+            crdt::detail::quota_heir{me}.inherit(value);
+        };
+        auto delta = apply(inherit);
+        if (delta.has_value() && delta->value != State()) commit(*std::move(delta), now, out);
+    }
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::publish_draft(steady_time now, output& out) {
+    if (!draft_.has_value()) return;
+    shared delta = std::move(draft_->delta);
+    draft_.reset();
+    mesh_.state().merge(delta);
+    waiting_.publish_at(commit(std::move(delta), now, out));
+    acknowledge(out);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::move_to_lineage(shared& delta) {
+    if (!options_.takes_over || !lineage_.is_owned()) return;
+    crdt::detail::share_mover mover(me_, lineage_, current().versions);
+    if (mover.move_in(current().value, delta.value)) raise_version(lineage_.name(), delta);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::raise_version(const causality::replica_id& name, shared& delta) {
+    if (const auto raised = current().versions.increment(name)) delta.versions.merge(*raised);
+}
+
+}
+
+// <coterie/replication/impl/replicator/protocol.hpp>
+namespace coterie::inline v0::replication {
+
+template <crdt::delta_lattice State>
+void replicator<State>::run_on(const host_traits& host) {
+    name_ = host.node;
+    me_ = {.id = hash_of(hash_key(), name_), .incarnation = host.boot};
+
+    mesh_.run_on(hash_of(hash_key(), me_.id, me_.incarnation), host.max_message);
+    mesh_.remove_peer(name_);
+    if (host.has_storage && options_.is_durable)
+        log_.emplace(host.max_record, options_.snapshot_after_bytes);
+}
+
+template <crdt::delta_lattice State>
+std::expected<void, std::string> replicator<State>::restore(persist_token token,
+                                                            const snapshot& stored) {
+    if (!log_.has_value()) return {};
+    return log_->read(token, stored,  true, mesh_.state(), recovered_);
+}
+
+template <crdt::delta_lattice State>
+std::expected<void, std::string> replicator<State>::replay(persist_token token,
+                                                           const record& stored) {
+    if (!log_.has_value()) return {};
+    return log_->read(token, stored,  false, mesh_.state(), recovered_);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::start(steady_time now, output&  ) {
+    COTERIE_ASSERT(!name_.empty() && "call run_on with the node's name and boot number first");
+    durable_ = last_token();
+    drafts_until_ = saturating_add(now, options_.catch_up_time);
+    forget_witnesses_at_ = saturating_add(now, witness_timeout);
+    begin_lineage();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::add_peer(const std::string& name) {
+    are_peers_fixed_ = false;
+    if (name == name_ || mesh_.has_peer(name)) return;
+    mesh_.add_peer(name);
+    are_peers_changed_ = true;
+    if constexpr (needs_witnesses) {
+        lineage_.add_witness(name);
+        if (lineage_.stored().witnesses.size() > most_witnesses)
+            lineage_.forget_witnesses_but(peers());
+    }
+}
+
+template <crdt::delta_lattice State>
+std::expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::string& from,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        output& out) {
+    const auto taken = mesh_.receive(from, m, now, from_mesh_);
+    take_changes(out);
+    pass_messages(out);
+    if (m.report.has_value()) catch_up(now, out);
+    acknowledge(out);
+    return taken;
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::take_changes(output& out) {
+
+    const bool knows_version = log_.has_value() || lineage_.is_owned();
+
+    for (const auto& change : from_mesh_.events) {
+        if (knows_version && lineage_.appears_in(change.event.versions)) lineage_.renew();
+        if (draft_.has_value()) draft_->state.merge(change.event);
+    }
+    for (auto& change : from_mesh_.events) {
+        store(change.event, out);
+        if (change.event.value != State()) tell({.delta = std::move(change.event.value)}, out);
+    }
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::tick(steady_time now, output& out) {
+    has_ticked_ = true;
+    catch_up(now, out);
+    if (!may_send()) return;
+    mesh_.tick(now, from_mesh_);
+    pass_messages(out);
+    token_of_tick_ = last_token();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::pass_messages(output& out) {
+    if (lineage_.is_changed()) store(shared(), out);
+    for (auto& m : from_mesh_.messages) {
+        m.after = last_token();
+        out.messages.push_back(std::move(m));
+    }
+    from_mesh_.clear();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::store(const shared& delta, output& out) {
+    if (log_.has_value()) log_->append(delta, mesh_.state(), lineage_, out);
+    lineage_.mark_stored();
+}
+
+template <crdt::delta_lattice State>
+std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
+    if (!has_ticked_) return steady_time::min();
+    steady_time due = may_send() ? mesh_.next_deadline() : steady_time::max();
+    if (draft_.has_value()) due = std::min(due, drafts_until_);
+    if (!is_caught_up_) due = std::min(due, forget_witnesses_at_);
+    if (due == steady_time::max()) return std::nullopt;
+    return due;
+}
+
+template <crdt::delta_lattice State>
+replicator_status replicator<State>::status() const noexcept {
+    return {.is_durable = log_.has_value(),
+            .is_caught_up = is_caught_up_,
+            .updates = last_update_,
+            .waiting = waiting_.size(),
+            .relayed = mesh_.relayed(),
+            .snapshots = log_.has_value() ? log_->snapshots() : 0,
+            .exchange = mesh_.status()};
+}
+
+}
+
+// <coterie/replication/impl/replicator/updates.hpp>
+namespace coterie::inline v0::replication {
+
+template <crdt::delta_lattice State>
+template <class Change>
+std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
+    Change&& change, const update_options& options, steady_time now, output& out) {
+    if (changes_on_stack_ > 0) return std::unexpected(crdt::crdt_errc::update_in_progress);
+    const bool awaits_lineage =
+        inheritance::has_shares && options_.takes_over && !lineage_.is_owned();
+    if (awaits_lineage && now < drafts_until_ && !draft_.has_value())
+        draft_.emplace(draft{.state = mesh_.state(), .delta = {}});
+
+    auto delta = apply(change);
+    if (!delta.has_value()) return std::unexpected(delta.error());
+
+    is_intact_ = false;
+    const std::uint64_t number = ++last_update_;
+    const bool is_empty = delta->value == State();
+    if (options.replicas > 1 || draft_.has_value()) {
+
+        if (is_empty) mesh_.relay_all(now);
+        const std::size_t other_replicas = options.replicas > 1 ? options.replicas - 1 : 0;
+        waiting_.add(other_replicas, number, commit(*std::move(delta), now, out));
+    } else {
+        if (!is_empty) commit(*std::move(delta), now, out);
+        tell({.acknowledged = number}, out);
+    }
+    is_intact_ = true;
+    return number;
+}
+
+template <crdt::delta_lattice State>
+template <class Change>
+auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crdt_errc> {
+    static_assert(std::invocable<Change&, State&, const causality::replica_id&>,
+                  "the function of an update takes the value and the replica id: [](State& value, "
+                  "causality::replica_id me)");
+    using function = std::remove_const_t<Change>;
+    using result = std::invoke_result_t<Change&, State&, const causality::replica_id&>;
+    static_assert(
+        !crdt::detail::takes_a_copy<function, result, State, causality::replica_id> &&
+            !crdt::detail::takes_a_copy<function, result, State, const causality::replica_id&>,
+        "the function of an update changes a copy of the value: take it by reference");
+    const auto with_id = [&](State& value) -> decltype(auto) { return change(value, own_id()); };
+
+    const coterie::detail::counted_scope changing(changes_on_stack_);
+    State& value = current().value;
+    crdt::detail::transaction<State> work(value);
+    auto changes = crdt::detail::apply_change(work, value, with_id);
+    if (!changes.has_value()) return std::unexpected(changes.error());
+    shared delta{.value = *std::move(changes)};
+    if constexpr (!crdt::detail::is_flat<State>) {
+
+        if (!decode<shared>(encode(delta), coterie::detail::stored_limits()).has_value())
+            return std::unexpected(crdt::crdt_errc::unreadable_value);
+    }
+    work.keep();
+    return delta;
+}
+
+template <crdt::delta_lattice State>
+std::uint64_t replicator<State>::commit(shared delta, steady_time now, output& out) {
+    if (draft_.has_value()) {
+        draft_->delta.merge(delta);
+        return detail::waiting_updates::unpublished;
+    }
+    move_to_lineage(delta);
+    store(delta, out);
+    if (delta.value != State()) tell({.delta = delta.value}, out);
+    return mesh_.publish(std::move(delta), now);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::acknowledge(output& out) {
+    if (waiting_.size() == 0 || draft_.has_value()) return;
+    waiting_.release(mesh_.confirmed(), [&](std::uint64_t number, std::size_t other_replicas) {
+
+        out.events.push_back(
+            {.event = {.acknowledged = number}, .after = other_replicas > 0 ? 0 : last_token()});
+    });
+}
+
+}
+
+// <coterie/replication/follow_members.hpp>
+namespace coterie::inline v0::replication {
+
+template <class State>
+[[nodiscard]] std::expected<void, host_error> follow_members(
+    host& node, hosted<replicator<State>>& replica, membership::swim_options options = {}) {
+    const std::vector<std::string> listed = replica.protocol().peers();
+    options.contacts.insert(options.contacts.end(), listed.begin(), listed.end());
+    const auto on_verdict = [&replica, listed](const std::string& name, bool is_up) {
+        if (is_up) {
+            replica.add_peer(name);
+        } else if (std::ranges::find(listed, name) == listed.end()) {
+            replica.remove_peer(name);
+        }
+    };
+    const auto members = detail::watch_members(node, std::move(options), on_verdict);
+    if (!members.has_value()) return std::unexpected(members.error());
+
+    for (const membership::member member : **members)
+        on_verdict(std::string(member.name()), is_up(member.state()));
+    return {};
 }
 
 }

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// Replicators on sockets without a directory, whose peers come from SWIM, called from other threads.
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <asio/use_future.hpp>
+
+#include <coterie/adapt/asio_handle.hpp>
+#include <coterie/adapt/host_thread.hpp>
+#include <coterie/causality/replica_id.hpp>
+#include <coterie/crdt/pn_counter.hpp>
+#include <coterie/replication/follow_members.hpp>
+#include <coterie/replication/replicator.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+
+TEST_CASE("threads update replicators in memory, which find each other through a seed") {
+    using counter = crdt::pn_counter<>;
+    using shared_counter = replication::replicator<counter>;
+    static constexpr std::chrono::seconds patience(60);
+
+    std::vector<std::unique_ptr<adapt::host_thread>> nodes;
+    std::vector<adapt::asio_handle<shared_counter>> handles;
+    std::vector<std::string> seeds;
+    for (const char* name : {"a", "b", "c"}) {
+        nodes.push_back(
+            adapt::host_thread::open({.name = name, .listen = "127.0.0.1:0", .seeds = seeds})
+                .value());
+        auto& node = nodes.back()->host();
+        auto& replica = *node.add("count", shared_counter()).value();
+        REQUIRE(replication::follow_members(node, replica).has_value());
+        CHECK_FALSE(replica.protocol().status().is_durable);
+        handles.push_back(node.handle(replica));
+        if (seeds.empty()) seeds.push_back(node.address());
+        nodes.back()->start();
+    }
+
+    const auto count_to_50 = [](const adapt::asio_handle<shared_counter>& shared) {
+        const auto increment = [](counter& count, causality::replica_id me) {
+            return count.increment(me);
+        };
+        for (int i = 0; i < 50; ++i) {
+            if (!shared.update(increment, {.replicas = 3}, patience, asio::use_future).get())
+                return;
+        }
+    };
+    std::vector<std::thread> writers;
+    writers.reserve(handles.size());
+    for (const auto& shared : handles) writers.emplace_back(count_to_50, shared);
+    for (std::thread& writer : writers) writer.join();
+
+    const auto value_of = [](const counter& count) { return count.value(); };
+    for (const auto& shared : handles)
+        CHECK(shared.read(value_of, patience, asio::use_future).get().value() == 150);
+}
