@@ -518,7 +518,8 @@ void basic_asio_host<Seal>::stop(std::chrono::nanoseconds limit, callback<void(b
 template <packet_seal Seal>
 void basic_asio_host<Seal>::continue_stop() {
     if (is_closed_) return;
-    const bool is_done = is_durable() && addresses_.is_idle() && streams_.is_drained(stop_since_);
+    const bool is_done =
+        is_durable() && is_flushed() && addresses_.is_idle() && streams_.is_drained(stop_since_);
     if (!is_done && now() < stop_by_)
         return after(std::chrono::milliseconds(1), [this] { continue_stop(); });
     close();

@@ -152,6 +152,8 @@ protected:
     void meet(const std::string& peer);
     /// Returns true if all records of the protocols are durable.
     [[nodiscard]] bool is_durable() const noexcept;
+    /// Returns false while a protocol asks a stopping host to wait, by its `bool may_stop_host() const`.
+    [[nodiscard]] bool is_flushed() const;
     /// Refuses all calls from now on. Those in flight may still get their results.
     void refuse_calls(std::string reason);
     /// Ends the work of the host. It completes the calls in flight, and runs no timer and no protocol any more. It

@@ -87,6 +87,7 @@ private:
     virtual void append_status(std::string& out) const = 0;
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
+    [[nodiscard]] virtual bool is_flushed() const = 0;
 
     /// The next deadline, and the place among the protocols of the host.
     using turn = std::pair<steady_time, std::size_t>;
@@ -178,6 +179,10 @@ private:
     void append_status(std::string& out) const override { protocol_.status().append_to(out); }
     [[nodiscard]] std::size_t held() const noexcept override {
         return held_messages_.size() + held_events_.size();
+    }
+    [[nodiscard]] bool is_flushed() const override {
+        if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
+        return true;
     }
 
     // The protocol is started by the first call of any kind, so that the node's program can set a handler before.

@@ -143,4 +143,10 @@ inline bool host::is_durable() const noexcept {
     return true;
 }
 
+inline bool host::is_flushed() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (!p->is_flushed()) return false;
+    return true;
+}
+
 }  // namespace coterie::inline v0
