@@ -2,12 +2,15 @@
 
 // Replicators on sockets without a directory, whose peers come from SWIM, called from other threads.
 
+#include <algorithm>
 #include <chrono>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include <asio/post.hpp>
 #include <asio/use_future.hpp>
 
 #include <coterie/adapt/asio_handle.hpp>
@@ -59,4 +62,19 @@ TEST_CASE("threads update replicators in memory, which find each other through a
     const auto value_of = [](const counter& count) { return count.value(); };
     for (const auto& shared : handles)
         CHECK(shared.read(value_of, patience, asio::use_future).get().value() == 150);
+
+    // A clean stop hands over what only this node has.
+    const auto add = [](counter& count, causality::replica_id me) {
+        return count.increment(me, 1000);
+    };
+    std::promise<bool> stopped;
+    auto& first = nodes[0]->host();
+    asio::post(first.executor(), [&] {
+        first.find<shared_counter>("count")->update(add, patience, [](const auto& /*stored*/) {});
+        first.stop(patience, [&](bool is_in_time) { stopped.set_value(is_in_time); });
+    });
+    REQUIRE(stopped.get_future().get());
+    const auto at_b = handles[1].read(value_of, patience, asio::use_future).get().value();
+    const auto at_c = handles[2].read(value_of, patience, asio::use_future).get().value();
+    CHECK(std::max(at_b, at_c) == 1150);
 }

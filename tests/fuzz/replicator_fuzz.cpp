@@ -27,7 +27,7 @@ counting_replica recovered_from(std::span<const std::byte> record) {
     counting_replica replica({.peers = {"b", "c"}, .catch_up_time = {}});
     replica.run_on({.boot = 1, .node = "a", .has_storage = true});
     if (!replica.replay(1, {{record.begin(), record.end()}}).has_value())
-        fuzz::demand(replica.state() == counts());
+        fuzz::demand(replica.state().context().empty());
     return replica;
 }
 

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
@@ -59,6 +60,79 @@ TEST_CASE("a start without its peers counts apart, until it has caught up") {
     CHECK(shares_in(cluster.state(0)) == 1);
 }
 
+TEST_CASE("later starts prune what a start has counted before it caught up") {
+    shop_cluster cluster(2);
+    cluster.update(0, view_pages(1), 2);
+    for (int start = 0; start < 3; ++start) {
+        cluster.world.partition({{0}, {1}});
+        cluster.world.restart(0);
+        cluster.update(0, view_pages(10));
+        cluster.converged();
+    }
+    CHECK(shares_in(cluster.state(0)) == 4);
+
+    // The original and its copy prune the same shares, and do not know of each other.
+    const test::disk_image copy = cluster.back_up(0);
+    cluster.world.partition({{0}, {1}});
+    cluster.update(0, view_pages(100));
+    const test::disk_image original = cluster.back_up(0);
+    cluster.restore(0, copy);
+    cluster.world.heal();
+    cluster.update(0, view_pages(1000), 2);
+    CHECK(shares_in(cluster.state(0)) == 1);
+    cluster.restore(0, original);
+    CHECK(views_in(cluster.converged()) == 1131);
+}
+
+TEST_CASE("an outdated backup does not prune again what an absent peer has seen pruned") {
+    shop_cluster cluster(3);
+    cluster.update(0, view_pages(1), 3);
+    cluster.world.partition({{0}, {1, 2}});
+    cluster.world.restart(0);
+    cluster.update(0, view_pages(10));
+    cluster.converged();
+    const test::disk_image backup = cluster.back_up(0);
+    cluster.world.restart(0);
+    cluster.settle();
+    cluster.world.partition({{0, 2}, {1}});
+    cluster.update(0, view_pages(100), 2);
+
+    cluster.world.partition({{0, 1}, {2}});
+    cluster.restore(0, backup);
+    cluster.settle();
+    cluster.update(0, view_pages(1000), 2);
+    CHECK(views_in(cluster.converged()) == 1111);
+}
+
+TEST_CASE("a node in memory does not take the word of a peer that has restarted with it") {
+    shop_cluster chain(0, {.is_durable = false});
+    const std::vector<std::vector<std::string>> peers{{"n1"}, {"n0", "n2"}, {"n1"}};
+    for (const auto& names : peers) {
+        chain.options.peers = names;
+        chain.add_node();
+    }
+    chain.update(0, view_pages(5));
+    chain.settle();
+    chain.world.crash(1);
+    chain.world.partition({{0, 1}, {2}});
+    for (const unsigned n : {0U, 1U}) {
+        chain.options.peers = peers[n];
+        chain.world.restart(n);
+    }
+    chain.update(0, view_pages(5), 2);
+    CHECK(views_in(chain.converged()) == 10);
+}
+
+TEST_CASE("a node that expects peers catches up alone after a minute") {
+    shop_cluster cluster(1);
+    cluster.on_start = [](auto, auto& node, auto& replica) { replica.add_peer(node.name()); };
+    cluster.world.restart(0);
+    cluster.settle();
+    CHECK_FALSE(cluster.status(0).is_caught_up);
+    cluster.world.run_for(std::chrono::minutes(1));
+    CHECK(cluster.status(0).is_caught_up);
+}
+
 TEST_CASE("a restored backup loses nothing that an absent or a former peer has") {
     shop_cluster cluster(3);
     cluster.update(0, view_pages(1), 3);
@@ -81,6 +155,7 @@ TEST_CASE("a copied directory is safe under another name") {
     cluster.update(0, view_pages(1), 3);
     cluster.restore(1, cluster.back_up(0));
     cluster.settle();
+    CHECK(cluster.status(1).is_caught_up);
     cluster.world.partition({{0}, {1, 2}});
     cluster.update(0, view_pages(10));
     cluster.update(1, view_pages(100));
@@ -111,7 +186,10 @@ TEST_CASE("a directory and its copy take turns under one name") {
 
     cluster.restore(0, copy);
     cluster.world.heal();
-    cluster.update(0, view_pages(100), 2);
+    for (int start = 0; start < 4; ++start) {
+        cluster.update(0, view_pages(25), 2);
+        cluster.world.restart(0);
+    }
     cluster.restore(0, original);
     cluster.update(0, view_pages(1000));
     CHECK(views_in(cluster.converged()) == 1111);

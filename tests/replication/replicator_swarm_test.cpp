@@ -5,6 +5,7 @@
 //
 //   COTERIE_FIRST_SEED=42 COTERIE_TEST_SEEDS=1 replication_slow_tests "replicators equal*"    # one seed again
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>

@@ -87,7 +87,8 @@ TEST_CASE("an update that fails or throws changes no field") {
     const shop_cluster::change throwing = [&](shop& s, replica_id me) {
         if (!book(s, me)) throw std::runtime_error("sold out");
     };
-    CHECK_THROWS_AS(cluster.try_update(0, throwing), std::runtime_error);
+    CHECK_THROWS_AS(cluster.at(0).update(throwing, shop_cluster::timeout, [](const auto&) {}),
+                    std::runtime_error);
     CHECK((cluster.converged() == shop()));
     cluster.update(0, add_item(1), 2);
 }
@@ -160,6 +161,22 @@ TEST_CASE("an update gets past a broken link, and outlives its writer") {
     if (GENERATE(false, true)) cluster.world.crash(0);
     cluster.settle();
     CHECK(cluster.state(2).items.contains(1));
+}
+
+TEST_CASE("an update that came in a whole state goes on, whatever its sender reports") {
+    shop_cluster cluster(4);
+    cluster.world.cut(0, 2);
+    cluster.world.cut(0, 3);
+    cluster.update(0, add_item(1), 2);
+    cluster.world.crash(0);
+    cluster.world.restart(2);
+    REQUIRE(cluster.world.run_until([&] { return cluster.state(2).items.contains(1); },
+                                    shop_cluster::timeout));
+    cluster.update(1, add_item(2), 3);
+    cluster.world.run_for(std::chrono::milliseconds(300));
+    cluster.world.crash(1);
+    cluster.settle();
+    CHECK(cluster.state(3).items.contains(1));
 }
 
 TEST_CASE("each option of a replicator works alone, or is refused by name") {

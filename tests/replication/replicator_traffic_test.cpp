@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <coterie/core/wire.hpp>
+#include <coterie/replication/follow_members.hpp>
 #include <coterie/replication/replicator.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/trace/node_id.hpp>
@@ -92,12 +93,20 @@ TEST_CASE("50,000 updates a second cause no whole state") {
 }
 
 TEST_CASE("a map of 1,000 counters is at most twice as large after 1,000 restarts as after one") {
-    shop_cluster cluster(3);
+    const bool follows_swim = GENERATE(false, true);
+    shop_cluster cluster(follows_swim ? 0 : 3);
+    if (follows_swim) {
+        cluster.on_start = [](auto, auto& node, auto& replica) {
+            REQUIRE(replication::follow_members(node, replica, {.contacts = {"n0", "n1"}}));
+        };
+        for (int n = 0; n < 3; ++n) cluster.add_node();
+    }
     cluster.update(0, test::view_pages(1, 1000), 3);
     std::vector<std::size_t> sizes;
     for (int restart = 0; restart < 1000; ++restart) {
+        cluster.settle();
         cluster.world.restart(0);
-        cluster.update(0, test::view_pages(1, 1000), 3);
+        cluster.update(0, test::view_pages(1, 1000));
         sizes.push_back(encode(cluster.state(0).views).size());
     }
     for (const auto& [key, count] : cluster.converged().views) REQUIRE(count.value() == 1001);

@@ -72,7 +72,8 @@ public:
     [[nodiscard]] const State& state() const noexcept {
         return draft_.has_value() ? draft_->state.value : mesh_.state().value;
     }
-    /// Returns the replica id of this start. Its `id` is a hash of the node's name, and its incarnation the host's `boot`.
+    /// Returns the replica id for updates. Its `id` is a hash of the node's name. Its incarnation is the host's `boot`,
+    /// and may change once when the node catches up.
     [[nodiscard]] const causality::replica_id& own_id() const noexcept { return me_; }
     /// Returns the names of the peers, sorted.
     [[nodiscard]] std::vector<std::string> peers() const { return mesh_.peers(); }
@@ -122,6 +123,8 @@ public:
         if (!std::exchange(are_peers_changed_, false)) return std::nullopt;
         return peers();
     }
+    /// Returns whether all own updates are sent. On a node in memory, a peer must also have acknowledged them.
+    [[nodiscard]] bool may_stop_host() const;
     /// Returns false if an exception has come between a change of the value and its record.
     [[nodiscard]] bool is_intact() const noexcept { return is_intact_; }
 
@@ -150,6 +153,11 @@ private:
     /// While the messages of the last tick wait for the disk, further deltas are collected for one message.
     [[nodiscard]] bool may_send() const noexcept { return durable_ >= token_of_tick_; }
 
+    /// Without a log, only a fixed list says which peers the earlier starts had.
+    [[nodiscard]] bool may_take_over() const noexcept {
+        return options_.takes_over && (log_.has_value() || are_peers_fixed_);
+    }
+
     template <class Change>
     std::expected<shared, crdt::crdt_errc> apply(Change& change);
     std::uint64_t commit(shared delta, steady_time now, output& out);
@@ -159,12 +167,14 @@ private:
     void tell(event e, output& out) const {
         out.events.push_back({.event = std::move(e), .after = last_token()});
     }
+    void announce(State delta, output& out) const;
     void pass_messages(output& out);
 
     void begin_lineage();
     void catch_up(steady_time now, output& out);
     [[nodiscard]] bool has_state_of_witnesses() const;
     void take_over(steady_time now, output& out);
+    void seal_own_id();
     void publish_draft(steady_time now, output& out);
     void move_to_lineage(shared& delta);
     void raise_version(const causality::replica_id& name, shared& delta);
@@ -184,15 +194,19 @@ private:
 
     detail::waiting_updates waiting_;
     std::uint64_t last_update_ = 0;
+    std::uint64_t last_position_ = 0;  // of the latest own delta
+    std::uint64_t sent_position_ = 0;
     int changes_on_stack_ = 0;
     bool is_intact_ = true;
 
     crdt::detail::stored_lineage recovered_;
     crdt::detail::lineage lineage_;
     std::optional<draft> draft_;
-    steady_time drafts_until_{};
-    steady_time forget_witnesses_at_{};
+    steady_time drafts_until_;
+    steady_time forget_witnesses_at_;
     bool is_caught_up_ = false;
+    bool has_waited_for_peers_ = false;
+    bool has_own_shares_ = false;  // that were published without a lineage
     bool has_ticked_ = false;
 };
 

@@ -70,7 +70,7 @@ public:
     void on_change(Listener listener) {
         self().subscribe(
             [this, listener = std::move(listener)](const replicator_event<State>& e) mutable {
-                if (!e.delta.has_value()) return;
+                if (e.delta == nullptr) return;
                 if constexpr (std::invocable<Listener&, const State&, const State&>) {
                     listener(state(), *e.delta);
                 } else {

@@ -4,7 +4,7 @@
 // The events and counters of `replicator` (replication/replicator.hpp).
 
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <string>
 
 #include <coterie/core/status_text.hpp>
@@ -15,12 +15,10 @@ namespace coterie::inline v0::replication {
 /// An event of a replicator: a change of the value, or the acknowledgement of an update.
 template <class State>
 struct replicator_event {
-    /// The change, by this node or another one. It is durable here.
-    std::optional<State> delta = std::nullopt;
+    /// The change, by this node or another one, or null. It is durable here.
+    std::shared_ptr<const State> delta = nullptr;
     /// The number of the update that enough replicas have, or 0.
     std::uint64_t acknowledged = 0;
-
-    friend bool operator==(const replicator_event&, const replicator_event&) = default;
 };
 
 /// The state of a replicator and its counters since the start, for monitoring.

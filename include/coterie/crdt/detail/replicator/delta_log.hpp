@@ -50,6 +50,7 @@ public:
             if (!has_own_signature(r)) return std::unexpected("it holds another type of value");
             of.name = r.value<causality::replica_id>();
             of.witnesses = r.value<std::vector<std::string>>();
+            of.sealed = r.value<std::vector<causality::replica_id>>();
         }
         const auto delta = r.value<shared>();
         if (!r.finish()) return std::unexpected(to_string(r.error()));
@@ -98,6 +99,7 @@ private:
             signature<State>::write(w);
             encode_to(w, header->name);
             encode_to(w, header->witnesses);
+            encode_to(w, header->sealed);
         }
         encode_to(w, content);
         return entry;

@@ -25,6 +25,7 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/hash_key.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/detail/replicator/mesh_message.hpp>
@@ -49,7 +50,9 @@ public:
     }
 
     /// Requires: no other start of any node has this session; nothing was sent yet.
-    void run_on(std::uint64_t session, std::size_t max_message) {
+    void run_on(const std::string& name, std::uint64_t session, std::size_t max_message) {
+        name_ = name;
+        remove_peer(name);
         exchange_.session_ = session;
         std::size_t& part = exchange_.options_.max_part_bytes;
         part = std::min(part, max_message / 2 + 1);
@@ -87,6 +90,14 @@ public:
     [[nodiscard]] bool has_state_of(const std::string& name) const {
         const auto found = links_.find(name);
         return found != links_.end() && found->second.has_sent_state;
+    }
+    /// Returns whether this node has peers, and each has reported that it knows the same nodes as this one.
+    [[nodiscard]] bool is_full_mesh() const {
+        const auto agrees = [own = hash_of_nodes()](const auto& entry) {
+            const std::optional<progress_report>& report = entry.second.report;
+            return report.has_value() && report->nodes == own;
+        };
+        return !links_.empty() && std::ranges::all_of(links_, agrees);
     }
     /// Returns the number that each peer has confirmed, the largest first.
     [[nodiscard]] std::vector<std::uint64_t> confirmed() const {
@@ -128,6 +139,11 @@ private:
     [[nodiscard]] static std::uint64_t confirmed_by(const peer& p) noexcept {
         return p.lacks_state() ? 0 : p.confirmed;
     }
+    [[nodiscard]] std::uint64_t hash_of_nodes() const {
+        std::uint64_t sum = hash_of(hash_key(), name_);
+        for (const auto& entry : links_) sum += hash_of(hash_key(), entry.first);
+        return sum;
+    }
     [[nodiscard]] std::uint64_t end_of_held() const noexcept { return first_held_ + held_.size(); }
     [[nodiscard]] const held_delta& held_at(std::uint64_t position) const {
         return held_[static_cast<std::size_t>(position - first_held_)];
@@ -152,6 +168,7 @@ private:
     }
     void pass_messages(output& out);
 
+    std::string name_;
     exchange exchange_;
     typename exchange::output exchanged_;
     std::chrono::nanoseconds relay_delay_;
@@ -266,6 +283,7 @@ template <delta_lattice State>
 progress_report delta_mesh<State>::progress() const {
     progress_report report;
     report.session = exchange_.session_;
+    report.nodes = hash_of_nodes();
     for (const peer& p : exchange_.peers_) {
         if (p.session.has_value() && !p.is_silent()) report.confirmed[*p.session] = confirmed_by(p);
     }

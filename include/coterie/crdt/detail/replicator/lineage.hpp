@@ -15,6 +15,9 @@
 //
 // No witness can tell a crash from a copy whose original runs on in a partition. So a lineage has two totals, and
 // successive owners take turns on them. The original then goes on in one total and the copy in the other, and both count.
+//
+// A start that has counted under its own id seals that id when it catches up. The final shares of sealed ids go into a
+// third total. Each owner adds the same shares to that one, so an original and its copy count them once.
 
 #include <algorithm>
 #include <string>
@@ -31,7 +34,8 @@ namespace coterie::inline v0::crdt::detail {
 /// What the log keeps of a lineage.
 struct stored_lineage {
     causality::replica_id name;
-    std::vector<std::string> witnesses;  // sorted
+    std::vector<std::string> witnesses;         // sorted
+    std::vector<causality::replica_id> sealed;  // sorted
 };
 
 class lineage {
@@ -42,15 +46,20 @@ public:
     [[nodiscard]] causality::replica_id second_name() const noexcept {
         return {name().id, name().incarnation + 1};
     }
+    /// Returns the name of the total of the sealed ids.
+    [[nodiscard]] causality::replica_id third_name() const noexcept {
+        return {name().id, name().incarnation + 2};
+    }
     /// Returns the name of the total that the latest owner counts in.
     [[nodiscard]] causality::replica_id active_name(const g_counter<>& versions) const {
         return versions.value_of(second_name()) % 2 == 0 ? name() : second_name();
     }
-    /// Returns whether a counter has anything under either name.
+    /// Returns whether a counter has anything under one of the names.
     template <class Counter>
     [[nodiscard]] bool appears_in(const Counter& counter) const {
         return std::ranges::any_of(counter_access::tables(counter), [this](const auto* table) {
-            return table->at(name()) > 0 || table->at(second_name()) > 0;
+            return table->at(name()) > 0 || table->at(second_name()) > 0 ||
+                   table->at(third_name()) > 0;
         });
     }
 
@@ -75,15 +84,17 @@ public:
     void renew() noexcept {
         last_name_.incarnation = coterie::detail::mix64(last_name_.incarnation + 1);
         stored_.name = last_name_;
+        // Another owner of the old lineage may still prune these.
+        stored_.sealed.clear();
         is_owned_ = true;
         is_changed_ = true;
     }
 
-    void add_witness(const std::string& peer) {
-        const auto place = std::ranges::lower_bound(stored_.witnesses, peer);
-        if (place != stored_.witnesses.end() && *place == peer) return;
-        stored_.witnesses.insert(place, peer);
-        is_changed_ = true;
+    void add_witness(const std::string& peer) { insert(stored_.witnesses, peer); }
+    /// Requires: this start had the id, and makes no more updates under it.
+    void add_sealed(const causality::replica_id& id) { insert(stored_.sealed, id); }
+    [[nodiscard]] bool is_sealed(const causality::replica_id& id) const {
+        return std::ranges::binary_search(stored_.sealed, id);
     }
 
     /// Gives up on the witnesses that are no peers any more, and with them on the lineage that they have seen.
@@ -95,6 +106,14 @@ public:
     }
 
 private:
+    template <class T>
+    void insert(std::vector<T>& sorted, const T& x) {
+        const auto place = std::ranges::lower_bound(sorted, x);
+        if (place != sorted.end() && *place == x) return;
+        sorted.insert(place, x);
+        is_changed_ = true;
+    }
+
     stored_lineage stored_;
     causality::replica_id last_name_;
     bool is_owned_ = false;

@@ -22,6 +22,7 @@ namespace coterie::inline v0::crdt::detail {
 /// Peers are named by their sessions, since a peer that has restarted may have lost what it had acknowledged.
 struct progress_report {
     std::uint64_t session = 0;  // of the writer
+    std::uint64_t nodes = 0;    // a hash of the names of the writer and its peers
     /// Each peer has all deltas before this number. It is 0 while the peer lacks the writer's whole state.
     std::map<std::uint64_t, std::uint64_t> confirmed;
 
@@ -43,13 +44,14 @@ struct mesh_message {
 
 }  // namespace coterie::inline v0::crdt::detail
 
-/// The session, a count, and the session and number of each peer, sorted.
+/// The session, the hash, a count, and the session and number of each peer, sorted.
 template <>
 struct coterie::codec<coterie::crdt::detail::progress_report> {
     using report = crdt::detail::progress_report;
 
     static void encode(writer& w, const report& x) {
         w.fixed(x.session);
+        w.fixed(x.nodes);
         w.varint(x.confirmed.size());
         for (const auto& [session, number] : x.confirmed) {
             w.fixed(session);
@@ -59,6 +61,7 @@ struct coterie::codec<coterie::crdt::detail::progress_report> {
     static std::expected<report, decode_error> decode(reader& r) {
         report x;
         x.session = r.fixed<std::uint64_t>();
+        x.nodes = r.fixed<std::uint64_t>();
         for (std::size_t left = r.count(); left > 0 && r.ok(); --left) {
             const auto session = r.fixed<std::uint64_t>();
             if (!x.confirmed.empty() && session <= x.confirmed.rbegin()->first)

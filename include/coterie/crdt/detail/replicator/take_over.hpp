@@ -104,7 +104,7 @@ private:
         return result;
     }
 
-    /// Returns one share in the place of this start's own and the lineage's.
+    /// Returns one share in the place of this start's own, the lineage's, and those of sealed ids.
     template <class Counter>
     auto moved(const dot_values<count_share<Counter>, causality::replica_id>& all,
                const auto& /*changed*/) {
@@ -121,13 +121,12 @@ private:
             total.merge(share.carried.read());
             events_.push_back(e.at);
         }
-        const auto tables = counter_access::tables(total);
-        for (std::size_t side = 0; side < tables.size(); ++side) {
-            exact_sum sum;
-            sum.add(tables[side]->at(active_));
-            sum.add(own->value().counts[side]);
-            tables[side]->raise(active_, sum.saturated());
+        for (const auto& e : all.entries()) {
+            if (e.value().carried.has_value() || !lineage_->is_sealed(e.at.replica)) continue;
+            add(total, lineage_->third_name(), e.value());
+            events_.push_back(e.at);
         }
+        add(total, active_, own->value());
         count_share<Counter> share;
         share.carry(std::move(total));
         result.insert(next_, std::move(share));
@@ -135,6 +134,18 @@ private:
         events_.push_back(next_);
         ++next_.counter;
         return result;
+    }
+
+    template <class Counter>
+    static void add(Counter& total, const causality::replica_id& name,
+                    const count_share<Counter>& share) {
+        const auto tables = counter_access::tables(total);
+        for (std::size_t side = 0; side < tables.size(); ++side) {
+            exact_sum sum;
+            sum.add(tables[side]->at(name));
+            sum.add(share.counts[side]);
+            tables[side]->raise(name, sum.saturated());
+        }
     }
 
     causality::replica_id me_;

@@ -2,7 +2,7 @@
 #pragma once
 
 // How a `replicator` catches up with its peers after a start, and takes over from its earlier starts.
-// detail/replicator/lineage.hpp has the reasons. replication/replicator.hpp includes this header.
+// crdt/detail/replicator/lineage.hpp has the reasons. replication/replicator.hpp includes this header.
 
 #include <algorithm>
 #include <string>
@@ -11,6 +11,7 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/crdt/detail/replicator/take_over.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
@@ -23,7 +24,7 @@ void replicator<State>::begin_lineage() {
     if (!log_.has_value()) recovered_.name = {.id = me_.id};
     lineage_.begin(std::exchange(recovered_, {}), me_);
     const bool is_unused = !lineage_.appears_in(mesh_.state().versions);
-    if (log_.has_value() ? is_unused : peers().empty()) lineage_.renew();
+    if (log_.has_value() && is_unused) lineage_.renew();
     if constexpr (needs_witnesses) {
         for (const std::string& name : peers()) lineage_.add_witness(name);
     }
@@ -33,20 +34,23 @@ template <crdt::delta_lattice State>
 void replicator<State>::catch_up(steady_time now, output& out) {
     if (!is_caught_up_ && now >= forget_witnesses_at_) {
         forget_witnesses_at_ = saturating_add(now, witness_timeout);
+        has_waited_for_peers_ = true;
         if constexpr (needs_witnesses) lineage_.forget_witnesses_but(peers());
     }
     if (!is_caught_up_ && has_state_of_witnesses()) {
         is_caught_up_ = true;
-        if (options_.takes_over) take_over(now, out);
+        // The neighbours of a node in memory may have lost their states with it, while a node behind them has not.
+        if (!log_.has_value() && !mesh_.is_full_mesh()) options_.takes_over = false;
+        if (may_take_over()) take_over(now, out);
     }
-    if (lineage_.is_owned() || now >= drafts_until_) publish_draft(now, out);
+    if (is_caught_up_ || now >= drafts_until_) publish_draft(now, out);
 }
 
 template <crdt::delta_lattice State>
 bool replicator<State>::has_state_of_witnesses() const {
     const std::vector<std::string> present = peers();
     // The directory may be a backup from before the cluster grew, so no peer yet is not the same as no peer at all.
-    if (present.empty() && !are_peers_fixed_) return false;
+    if (present.empty() && !are_peers_fixed_ && !has_waited_for_peers_) return false;
     const auto has_state = [this](const std::string& name) { return mesh_.has_state_of(name); };
     return std::ranges::all_of(present, has_state) &&
            std::ranges::all_of(lineage_.stored().witnesses, has_state);
@@ -54,8 +58,7 @@ bool replicator<State>::has_state_of_witnesses() const {
 
 template <crdt::delta_lattice State>
 void replicator<State>::take_over(steady_time now, output& out) {
-    // Without a log, nothing says which peers the earlier starts had added.
-    if (!log_.has_value() && !are_peers_fixed_ && !lineage_.is_owned()) lineage_.renew();
+    if (has_own_shares_) seal_own_id();
     if (inheritance::has_shares && !lineage_.is_owned()) {
         lineage_.own();
         // The new version tells any copy of this directory that the lineage is taken.
@@ -72,6 +75,14 @@ void replicator<State>::take_over(steady_time now, output& out) {
     }
 }
 
+/// Goes on under a new id, so that the shares of the old one are final and any owner of the lineage can prune them.
+template <crdt::delta_lattice State>
+void replicator<State>::seal_own_id() {
+    lineage_.add_sealed(me_);
+    me_.incarnation = coterie::detail::mix64(~me_.incarnation);
+    has_own_shares_ = false;
+}
+
 template <crdt::delta_lattice State>
 void replicator<State>::publish_draft(steady_time now, output& out) {
     if (!draft_.has_value()) return;
@@ -84,7 +95,10 @@ void replicator<State>::publish_draft(steady_time now, output& out) {
 
 template <crdt::delta_lattice State>
 void replicator<State>::move_to_lineage(shared& delta) {
-    if (!options_.takes_over || !lineage_.is_owned()) return;
+    if (!inheritance::has_shares || !may_take_over()) return;
+    // Shares that peers may have seen stay under their id, until `seal_own_id`.
+    has_own_shares_ = has_own_shares_ || !lineage_.is_owned();
+    if (has_own_shares_) return;
     crdt::detail::share_mover mover(me_, lineage_, current().versions);
     if (mover.move_in(current().value, delta.value)) raise_version(lineage_.name(), delta);
 }

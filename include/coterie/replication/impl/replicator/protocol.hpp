@@ -6,12 +6,15 @@
 #include <algorithm>
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
@@ -25,8 +28,7 @@ void replicator<State>::run_on(const host_traits& host) {
     name_ = host.node;
     me_ = {.id = hash_of(hash_key(), name_), .incarnation = host.boot};
     // A boot number is unique only among the starts of one node.
-    mesh_.run_on(hash_of(hash_key(), me_.id, me_.incarnation), host.max_message);
-    mesh_.remove_peer(name_);
+    mesh_.run_on(name_, me_.id + coterie::detail::mix64(host.boot), host.max_message);
     if (host.has_storage && options_.is_durable)
         log_.emplace(host.max_record, options_.snapshot_after_bytes);
 }
@@ -92,7 +94,7 @@ void replicator<State>::take_changes(output& out) {
     }
     for (auto& change : from_mesh_.events) {
         store(change.event, out);
-        if (change.event.value != State()) tell({.delta = std::move(change.event.value)}, out);
+        announce(std::move(change.event.value), out);
     }
 }
 
@@ -104,6 +106,19 @@ void replicator<State>::tick(steady_time now, output& out) {
     mesh_.tick(now, from_mesh_);
     pass_messages(out);
     token_of_tick_ = last_token();
+    sent_position_ = last_position_;
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::may_stop_host() const {
+    if (draft_.has_value() || sent_position_ < last_position_) return false;
+    const std::vector<std::uint64_t> confirmed = mesh_.confirmed();
+    return log_.has_value() || confirmed.empty() || confirmed.front() >= last_position_;
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::announce(State delta, output& out) const {
+    if (delta != State()) tell({.delta = std::make_shared<const State>(std::move(delta))}, out);
 }
 
 /// Each message waits for all records. So an acknowledgement means that a delta is durable, no peer has more of this

@@ -28,8 +28,7 @@ template <class Change>
 std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
     Change&& change, const update_options& options, steady_time now, output& out) {
     if (changes_on_stack_ > 0) return std::unexpected(crdt::crdt_errc::update_in_progress);
-    const bool awaits_lineage =
-        inheritance::has_shares && options_.takes_over && !lineage_.is_owned();
+    const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
     if (awaits_lineage && now < drafts_until_ && !draft_.has_value())
         draft_.emplace(draft{.state = mesh_.state(), .delta = {}});
 
@@ -91,8 +90,9 @@ std::uint64_t replicator<State>::commit(shared delta, steady_time now, output& o
     }
     move_to_lineage(delta);
     store(delta, out);
-    if (delta.value != State()) tell({.delta = delta.value}, out);
-    return mesh_.publish(std::move(delta), now);
+    announce(delta.value, out);
+    last_position_ = mesh_.publish(std::move(delta), now);
+    return last_position_;
 }
 
 /// Acknowledges the waiting updates that enough peers have.
