@@ -48121,6 +48121,7 @@ private:
     virtual void append_status(std::string& out) const = 0;
 
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
+    [[nodiscard]] virtual bool is_flushed() const = 0;
 
     using turn = std::pair<steady_time, std::size_t>;
 
@@ -48194,6 +48195,10 @@ private:
     void append_status(std::string& out) const override { protocol_.status().append_to(out); }
     [[nodiscard]] std::size_t held() const noexcept override {
         return held_messages_.size() + held_events_.size();
+    }
+    [[nodiscard]] bool is_flushed() const override {
+        if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
+        return true;
     }
 
     void start();
@@ -48346,6 +48351,8 @@ protected:
     void meet(const std::string& peer);
 
     [[nodiscard]] bool is_durable() const noexcept;
+
+    [[nodiscard]] bool is_flushed() const;
 
     void refuse_calls(std::string reason);
 
@@ -48769,6 +48776,12 @@ inline void host::end_protocols() noexcept {
 inline bool host::is_durable() const noexcept {
     for (const detail::any_hosted* p : protocols_)
         if (p->log_ != nullptr && !p->log_->is_idle()) return false;
+    return true;
+}
+
+inline bool host::is_flushed() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (!p->is_flushed()) return false;
     return true;
 }
 
@@ -61335,6 +61348,7 @@ namespace coterie::inline v0::crdt::detail {
 struct stored_lineage {
     causality::replica_id name;
     std::vector<std::string> witnesses;
+    std::vector<causality::replica_id> sealed;
 };
 
 class lineage {
@@ -61346,6 +61360,10 @@ public:
         return {name().id, name().incarnation + 1};
     }
 
+    [[nodiscard]] causality::replica_id third_name() const noexcept {
+        return {name().id, name().incarnation + 2};
+    }
+
     [[nodiscard]] causality::replica_id active_name(const g_counter<>& versions) const {
         return versions.value_of(second_name()) % 2 == 0 ? name() : second_name();
     }
@@ -61353,7 +61371,8 @@ public:
     template <class Counter>
     [[nodiscard]] bool appears_in(const Counter& counter) const {
         return std::ranges::any_of(counter_access::tables(counter), [this](const auto* table) {
-            return table->at(name()) > 0 || table->at(second_name()) > 0;
+            return table->at(name()) > 0 || table->at(second_name()) > 0 ||
+                   table->at(third_name()) > 0;
         });
     }
 
@@ -61374,15 +61393,17 @@ public:
     void renew() noexcept {
         last_name_.incarnation = coterie::detail::mix64(last_name_.incarnation + 1);
         stored_.name = last_name_;
+
+        stored_.sealed.clear();
         is_owned_ = true;
         is_changed_ = true;
     }
 
-    void add_witness(const std::string& peer) {
-        const auto place = std::ranges::lower_bound(stored_.witnesses, peer);
-        if (place != stored_.witnesses.end() && *place == peer) return;
-        stored_.witnesses.insert(place, peer);
-        is_changed_ = true;
+    void add_witness(const std::string& peer) { insert(stored_.witnesses, peer); }
+
+    void add_sealed(const causality::replica_id& id) { insert(stored_.sealed, id); }
+    [[nodiscard]] bool is_sealed(const causality::replica_id& id) const {
+        return std::ranges::binary_search(stored_.sealed, id);
     }
 
     void forget_witnesses_but(std::vector<std::string> peers) {
@@ -61392,6 +61413,14 @@ public:
     }
 
 private:
+    template <class T>
+    void insert(std::vector<T>& sorted, const T& x) {
+        const auto place = std::ranges::lower_bound(sorted, x);
+        if (place != sorted.end() && *place == x) return;
+        sorted.insert(place, x);
+        is_changed_ = true;
+    }
+
     stored_lineage stored_;
     causality::replica_id last_name_;
     bool is_owned_ = false;
@@ -61483,6 +61512,7 @@ public:
             if (!has_own_signature(r)) return std::unexpected("it holds another type of value");
             of.name = r.value<causality::replica_id>();
             of.witnesses = r.value<std::vector<std::string>>();
+            of.sealed = r.value<std::vector<causality::replica_id>>();
         }
         const auto delta = r.value<shared>();
         if (!r.finish()) return std::unexpected(to_string(r.error()));
@@ -61530,6 +61560,7 @@ private:
             signature<State>::write(w);
             encode_to(w, header->name);
             encode_to(w, header->witnesses);
+            encode_to(w, header->sealed);
         }
         encode_to(w, content);
         return entry;
@@ -61572,6 +61603,7 @@ namespace coterie::inline v0::crdt::detail {
 
 struct progress_report {
     std::uint64_t session = 0;
+    std::uint64_t nodes = 0;
 
     std::map<std::uint64_t, std::uint64_t> confirmed;
 
@@ -61598,6 +61630,7 @@ struct coterie::codec<coterie::crdt::detail::progress_report> {
 
     static void encode(writer& w, const report& x) {
         w.fixed(x.session);
+        w.fixed(x.nodes);
         w.varint(x.confirmed.size());
         for (const auto& [session, number] : x.confirmed) {
             w.fixed(session);
@@ -61607,6 +61640,7 @@ struct coterie::codec<coterie::crdt::detail::progress_report> {
     static std::expected<report, decode_error> decode(reader& r) {
         report x;
         x.session = r.fixed<std::uint64_t>();
+        x.nodes = r.fixed<std::uint64_t>();
         for (std::size_t left = r.count(); left > 0 && r.ok(); --left) {
             const auto session = r.fixed<std::uint64_t>();
             if (!x.confirmed.empty() && session <= x.confirmed.rbegin()->first)
@@ -61651,7 +61685,9 @@ public:
         for (const std::string& name : names) add_peer(name);
     }
 
-    void run_on(std::uint64_t session, std::size_t max_message) {
+    void run_on(const std::string& name, std::uint64_t session, std::size_t max_message) {
+        name_ = name;
+        remove_peer(name);
         exchange_.session_ = session;
         std::size_t& part = exchange_.options_.max_part_bytes;
         part = std::min(part, max_message / 2 + 1);
@@ -61686,6 +61722,14 @@ public:
     [[nodiscard]] bool has_state_of(const std::string& name) const {
         const auto found = links_.find(name);
         return found != links_.end() && found->second.has_sent_state;
+    }
+
+    [[nodiscard]] bool is_full_mesh() const {
+        const auto agrees = [own = hash_of_nodes()](const auto& entry) {
+            const std::optional<progress_report>& report = entry.second.report;
+            return report.has_value() && report->nodes == own;
+        };
+        return !links_.empty() && std::ranges::all_of(links_, agrees);
     }
 
     [[nodiscard]] std::vector<std::uint64_t> confirmed() const {
@@ -61727,6 +61771,11 @@ private:
     [[nodiscard]] static std::uint64_t confirmed_by(const peer& p) noexcept {
         return p.lacks_state() ? 0 : p.confirmed;
     }
+    [[nodiscard]] std::uint64_t hash_of_nodes() const {
+        std::uint64_t sum = hash_of(hash_key(), name_);
+        for (const auto& entry : links_) sum += hash_of(hash_key(), entry.first);
+        return sum;
+    }
     [[nodiscard]] std::uint64_t end_of_held() const noexcept { return first_held_ + held_.size(); }
     [[nodiscard]] const held_delta& held_at(std::uint64_t position) const {
         return held_[static_cast<std::size_t>(position - first_held_)];
@@ -61751,6 +61800,7 @@ private:
     }
     void pass_messages(output& out);
 
+    std::string name_;
     exchange exchange_;
     typename exchange::output exchanged_;
     std::chrono::nanoseconds relay_delay_;
@@ -61862,6 +61912,7 @@ template <delta_lattice State>
 progress_report delta_mesh<State>::progress() const {
     progress_report report;
     report.session = exchange_.session_;
+    report.nodes = hash_of_nodes();
     for (const peer& p : exchange_.peers_) {
         if (p.session.has_value() && !p.is_silent()) report.confirmed[*p.session] = confirmed_by(p);
     }
@@ -61988,13 +62039,12 @@ private:
             total.merge(share.carried.read());
             events_.push_back(e.at);
         }
-        const auto tables = counter_access::tables(total);
-        for (std::size_t side = 0; side < tables.size(); ++side) {
-            exact_sum sum;
-            sum.add(tables[side]->at(active_));
-            sum.add(own->value().counts[side]);
-            tables[side]->raise(active_, sum.saturated());
+        for (const auto& e : all.entries()) {
+            if (e.value().carried.has_value() || !lineage_->is_sealed(e.at.replica)) continue;
+            add(total, lineage_->third_name(), e.value());
+            events_.push_back(e.at);
         }
+        add(total, active_, own->value());
         count_share<Counter> share;
         share.carry(std::move(total));
         result.insert(next_, std::move(share));
@@ -62002,6 +62052,18 @@ private:
         events_.push_back(next_);
         ++next_.counter;
         return result;
+    }
+
+    template <class Counter>
+    static void add(Counter& total, const causality::replica_id& name,
+                    const count_share<Counter>& share) {
+        const auto tables = counter_access::tables(total);
+        for (std::size_t side = 0; side < tables.size(); ++side) {
+            exact_sum sum;
+            sum.add(tables[side]->at(name));
+            sum.add(share.counts[side]);
+            tables[side]->raise(name, sum.saturated());
+        }
     }
 
     causality::replica_id me_;
@@ -62056,44 +62118,44 @@ namespace coterie::inline v0::replication::detail {
 
 class waiting_updates {
 public:
-
-    static constexpr std::uint64_t unpublished = ~std::uint64_t{0};
-
-    [[nodiscard]] std::size_t size() const noexcept { return positions_.size(); }
-
-    void add(std::size_t peers, std::uint64_t update, std::uint64_t position) {
-        positions_[{peers, update}] = position;
+    [[nodiscard]] std::size_t size() const noexcept {
+        std::size_t sum = 0;
+        for (const auto& [peers, queue] : queues_) sum += queue.size();
+        return sum;
     }
 
-    void lower_to_none(std::uint64_t update) {
-        for (auto group = positions_.begin(); group != positions_.end();) {
-            const std::size_t peers = group->first.first;
-            if (positions_.erase({peers, update}) > 0) return add(0, update, 0);
-            group = positions_.lower_bound({peers + 1, 0});
+    void add(std::size_t peers, std::uint64_t number, std::uint64_t position) {
+        queues_[peers].push_back({number, position});
+    }
+
+    bool remove(std::uint64_t number) {
+        for (auto& [peers, queue] : queues_) {
+            const auto found = std::ranges::lower_bound(queue, number, {}, &update::number);
+            if (found == queue.end() || found->number != number) continue;
+            queue.erase(found);
+            return true;
         }
-    }
-
-    void publish_at(std::uint64_t position) noexcept {
-        for (auto& entry : positions_) entry.second = std::min(entry.second, position);
+        return false;
     }
 
     template <class Done>
     void release(std::span<const std::uint64_t> confirmed, const Done& done) {
-        for (auto at = positions_.begin(); at != positions_.end();) {
-            const auto [peers, update] = at->first;
+        for (auto& [peers, queue] : queues_) {
             if (peers > confirmed.size()) return;
-            if (peers == 0 || at->second <= confirmed[peers - 1]) {
-                at = positions_.erase(at);
-                done(update, peers);
-            } else {
-                at = positions_.lower_bound({peers + 1, 0});
+            while (!queue.empty() && queue.front().position <= confirmed[peers - 1]) {
+                done(queue.front().number);
+                queue.pop_front();
             }
         }
     }
 
 private:
+    struct update {
+        std::uint64_t number;
+        std::uint64_t position;
+    };
 
-    std::map<std::pair<std::size_t, std::uint64_t>, std::uint64_t> positions_;
+    std::map<std::size_t, std::deque<update>> queues_;
 };
 
 }
@@ -62200,11 +62262,9 @@ namespace coterie::inline v0::replication {
 template <class State>
 struct replicator_event {
 
-    std::optional<State> delta = std::nullopt;
+    std::shared_ptr<const State> delta = nullptr;
 
     std::uint64_t acknowledged = 0;
-
-    friend bool operator==(const replicator_event&, const replicator_event&) = default;
 };
 
 struct replicator_status {
@@ -62277,7 +62337,7 @@ public:
     void on_change(Listener listener) {
         self().subscribe(
             [this, listener = std::move(listener)](const replicator_event<State>& e) mutable {
-                if (!e.delta.has_value()) return;
+                if (e.delta == nullptr) return;
                 if constexpr (std::invocable<Listener&, const State&, const State&>) {
                     listener(state(), *e.delta);
                 } else {
@@ -62331,7 +62391,7 @@ public:
           mesh_(options.peers, options.exchange, options.relay_delay) {}
 
     [[nodiscard]] const State& state() const noexcept {
-        return draft_.has_value() ? draft_->state.value : mesh_.state().value;
+        return draft_.has_value() ? draft_->value : mesh_.state().value;
     }
 
     [[nodiscard]] const causality::replica_id& own_id() const noexcept { return me_; }
@@ -62345,10 +62405,7 @@ public:
                                                          const update_options& options,
                                                          steady_time now, output& out);
 
-    void stop_waiting(std::uint64_t number, output& out) {
-        waiting_.lower_to_none(number);
-        acknowledge(out);
-    }
+    void stop_waiting(std::uint64_t number, output& out);
 
     void catch_up_by(steady_time latest) noexcept {
         drafts_until_ = std::min(drafts_until_, latest);
@@ -62379,6 +62436,8 @@ public:
         return peers();
     }
 
+    [[nodiscard]] bool may_stop_host() const;
+
     [[nodiscard]] bool is_intact() const noexcept { return is_intact_; }
 
 private:
@@ -62390,13 +62449,10 @@ private:
 
     static constexpr std::size_t most_witnesses = 4096;
 
-    struct draft {
-        shared state;
-        shared delta;
-    };
+    static constexpr std::size_t largest_batch = 256;
 
     [[nodiscard]] shared& current() noexcept {
-        return draft_.has_value() ? draft_->state : mesh_.state();
+        return draft_.has_value() ? *draft_ : mesh_.state();
     }
     [[nodiscard]] persist_token last_token() const noexcept {
         return log_.has_value() ? log_->last() : 0;
@@ -62404,22 +62460,27 @@ private:
 
     [[nodiscard]] bool may_send() const noexcept { return durable_ >= token_of_tick_; }
 
+    [[nodiscard]] bool may_take_over() const noexcept {
+        return options_.takes_over && (log_.has_value() || are_peers_fixed_);
+    }
+
     template <class Change>
     std::expected<shared, crdt::crdt_errc> apply(Change& change);
-    std::uint64_t commit(shared delta, steady_time now, output& out);
-    void acknowledge(output& out);
+    void add_to_batch(shared delta);
+    void commit(steady_time now, output& out);
     void take_changes(output& out);
     void store(const shared& delta, output& out);
     void tell(event e, output& out) const {
         out.events.push_back({.event = std::move(e), .after = last_token()});
     }
+    void announce(State delta, output& out) const;
     void pass_messages(output& out);
 
     void begin_lineage();
     void catch_up(steady_time now, output& out);
     [[nodiscard]] bool has_state_of_witnesses() const;
-    void take_over(steady_time now, output& out);
-    void publish_draft(steady_time now, output& out);
+    void take_over();
+    void seal_own_id();
     void move_to_lineage(shared& delta);
     void raise_version(const causality::replica_id& name, shared& delta);
 
@@ -62431,22 +62492,28 @@ private:
     bool are_peers_changed_ = true;
     bool are_peers_fixed_ = true;
 
-    std::optional<crdt::detail::delta_log<State>>
-        log_;
+    std::optional<crdt::detail::delta_log<State>> log_;
     persist_token durable_ = 0;
     persist_token token_of_tick_ = 0;
 
+    std::optional<shared> batch_;
+    std::vector<std::size_t> peers_wanted_;
     detail::waiting_updates waiting_;
     std::uint64_t last_update_ = 0;
+    std::uint64_t last_position_ = 0;
+    std::uint64_t sent_position_ = 0;
     int changes_on_stack_ = 0;
     bool is_intact_ = true;
 
     crdt::detail::stored_lineage recovered_;
     crdt::detail::lineage lineage_;
-    std::optional<draft> draft_;
-    steady_time drafts_until_{};
-    steady_time forget_witnesses_at_{};
+
+    std::optional<shared> draft_;
+    steady_time drafts_until_;
+    steady_time forget_witnesses_at_;
     bool is_caught_up_ = false;
+    bool has_waited_for_peers_ = false;
+    bool has_own_shares_ = false;
     bool has_ticked_ = false;
 };
 
@@ -66194,7 +66261,7 @@ void replicator<State>::begin_lineage() {
     if (!log_.has_value()) recovered_.name = {.id = me_.id};
     lineage_.begin(std::exchange(recovered_, {}), me_);
     const bool is_unused = !lineage_.appears_in(mesh_.state().versions);
-    if (log_.has_value() ? is_unused : peers().empty()) lineage_.renew();
+    if (log_.has_value() && is_unused) lineage_.renew();
     if constexpr (needs_witnesses) {
         for (const std::string& name : peers()) lineage_.add_witness(name);
     }
@@ -66204,58 +66271,64 @@ template <crdt::delta_lattice State>
 void replicator<State>::catch_up(steady_time now, output& out) {
     if (!is_caught_up_ && now >= forget_witnesses_at_) {
         forget_witnesses_at_ = saturating_add(now, witness_timeout);
+        has_waited_for_peers_ = true;
         if constexpr (needs_witnesses) lineage_.forget_witnesses_but(peers());
     }
     if (!is_caught_up_ && has_state_of_witnesses()) {
         is_caught_up_ = true;
-        if (options_.takes_over) take_over(now, out);
+
+        if (!log_.has_value() && !mesh_.is_full_mesh()) options_.takes_over = false;
+        if (may_take_over()) take_over();
     }
-    if (lineage_.is_owned() || now >= drafts_until_) publish_draft(now, out);
+    if (draft_.has_value() && (is_caught_up_ || now >= drafts_until_)) {
+        mesh_.state() = *std::move(draft_);
+        draft_.reset();
+    }
+    commit(now, out);
 }
 
 template <crdt::delta_lattice State>
 bool replicator<State>::has_state_of_witnesses() const {
     const std::vector<std::string> present = peers();
 
-    if (present.empty() && !are_peers_fixed_) return false;
+    if (present.empty() && !are_peers_fixed_ && !has_waited_for_peers_) return false;
     const auto has_state = [this](const std::string& name) { return mesh_.has_state_of(name); };
     return std::ranges::all_of(present, has_state) &&
            std::ranges::all_of(lineage_.stored().witnesses, has_state);
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::take_over(steady_time now, output& out) {
-
-    if (!log_.has_value() && !are_peers_fixed_ && !lineage_.is_owned()) lineage_.renew();
+void replicator<State>::take_over() {
+    if (has_own_shares_) seal_own_id();
     if (inheritance::has_shares && !lineage_.is_owned()) {
         lineage_.own();
 
         shared claim;
         raise_version(lineage_.second_name(), claim);
-        commit(std::move(claim), now, out);
+        add_to_batch(std::move(claim));
     }
     if constexpr (inheritance::has_quota) {
         const auto inherit = [](State& value, const causality::replica_id& me) {
             crdt::detail::quota_heir{me}.inherit(value);
         };
         auto delta = apply(inherit);
-        if (delta.has_value() && delta->value != State()) commit(*std::move(delta), now, out);
+        if (delta.has_value() && delta->value != State()) add_to_batch(*std::move(delta));
     }
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::publish_draft(steady_time now, output& out) {
-    if (!draft_.has_value()) return;
-    shared delta = std::move(draft_->delta);
-    draft_.reset();
-    mesh_.state().merge(delta);
-    waiting_.publish_at(commit(std::move(delta), now, out));
-    acknowledge(out);
+void replicator<State>::seal_own_id() {
+    lineage_.add_sealed(me_);
+    me_.incarnation = coterie::detail::mix64(~me_.incarnation);
+    has_own_shares_ = false;
 }
 
 template <crdt::delta_lattice State>
 void replicator<State>::move_to_lineage(shared& delta) {
-    if (!options_.takes_over || !lineage_.is_owned()) return;
+    if (!inheritance::has_shares || !may_take_over()) return;
+
+    has_own_shares_ = has_own_shares_ || !lineage_.is_owned();
+    if (has_own_shares_) return;
     crdt::detail::share_mover mover(me_, lineage_, current().versions);
     if (mover.move_in(current().value, delta.value)) raise_version(lineage_.name(), delta);
 }
@@ -66275,8 +66348,7 @@ void replicator<State>::run_on(const host_traits& host) {
     name_ = host.node;
     me_ = {.id = hash_of(hash_key(), name_), .incarnation = host.boot};
 
-    mesh_.run_on(hash_of(hash_key(), me_.id, me_.incarnation), host.max_message);
-    mesh_.remove_peer(name_);
+    mesh_.run_on(name_, me_.id + coterie::detail::mix64(host.boot), host.max_message);
     if (host.has_storage && options_.is_durable)
         log_.emplace(host.max_record, options_.snapshot_after_bytes);
 }
@@ -66322,11 +66394,17 @@ std::expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const st
                                                                         const message& m,
                                                                         steady_time now,
                                                                         output& out) {
+    commit(now, out);
     const auto taken = mesh_.receive(from, m, now, from_mesh_);
     take_changes(out);
     pass_messages(out);
     if (m.report.has_value()) catch_up(now, out);
-    acknowledge(out);
+    if (waiting_.size() > 0) {
+
+        waiting_.release(mesh_.confirmed(), [&out](std::uint64_t number) {
+            out.events.push_back(event{.acknowledged = number});
+        });
+    }
     return taken;
 }
 
@@ -66337,22 +66415,36 @@ void replicator<State>::take_changes(output& out) {
 
     for (const auto& change : from_mesh_.events) {
         if (knows_version && lineage_.appears_in(change.event.versions)) lineage_.renew();
-        if (draft_.has_value()) draft_->state.merge(change.event);
+        if (draft_.has_value()) draft_->merge(change.event);
     }
     for (auto& change : from_mesh_.events) {
         store(change.event, out);
-        if (change.event.value != State()) tell({.delta = std::move(change.event.value)}, out);
+        announce(std::move(change.event.value), out);
     }
 }
 
 template <crdt::delta_lattice State>
 void replicator<State>::tick(steady_time now, output& out) {
     has_ticked_ = true;
+    commit(now, out);
     catch_up(now, out);
     if (!may_send()) return;
     mesh_.tick(now, from_mesh_);
     pass_messages(out);
     token_of_tick_ = last_token();
+    sent_position_ = last_position_;
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::may_stop_host() const {
+    if (batch_.has_value() || sent_position_ < last_position_) return false;
+    const std::vector<std::uint64_t> confirmed = mesh_.confirmed();
+    return log_.has_value() || confirmed.empty() || confirmed.front() >= last_position_;
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::announce(State delta, output& out) const {
+    if (delta != State()) tell({.delta = std::make_shared<const State>(std::move(delta))}, out);
 }
 
 template <crdt::delta_lattice State>
@@ -66373,7 +66465,8 @@ void replicator<State>::store(const shared& delta, output& out) {
 
 template <crdt::delta_lattice State>
 std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
-    if (!has_ticked_) return steady_time::min();
+    const bool is_batch_due = batch_.has_value() && !draft_.has_value();
+    if (!has_ticked_ || is_batch_due) return steady_time::min();
     steady_time due = may_send() ? mesh_.next_deadline() : steady_time::max();
     if (draft_.has_value()) due = std::min(due, drafts_until_);
     if (!is_caught_up_) due = std::min(due, forget_witnesses_at_);
@@ -66386,7 +66479,7 @@ replicator_status replicator<State>::status() const noexcept {
     return {.is_durable = log_.has_value(),
             .is_caught_up = is_caught_up_,
             .updates = last_update_,
-            .waiting = waiting_.size(),
+            .waiting = waiting_.size() + peers_wanted_.size(),
             .relayed = mesh_.relayed(),
             .snapshots = log_.has_value() ? log_->snapshots() : 0,
             .exchange = mesh_.status()};
@@ -66402,28 +66495,21 @@ template <class Change>
 std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
     Change&& change, const update_options& options, steady_time now, output& out) {
     if (changes_on_stack_ > 0) return std::unexpected(crdt::crdt_errc::update_in_progress);
-    const bool awaits_lineage =
-        inheritance::has_shares && options_.takes_over && !lineage_.is_owned();
-    if (awaits_lineage && now < drafts_until_ && !draft_.has_value())
-        draft_.emplace(draft{.state = mesh_.state(), .delta = {}});
+    const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
+    if (awaits_lineage && now < drafts_until_ && !draft_.has_value()) draft_ = mesh_.state();
 
     auto delta = apply(change);
     if (!delta.has_value()) return std::unexpected(delta.error());
 
     is_intact_ = false;
-    const std::uint64_t number = ++last_update_;
-    const bool is_empty = delta->value == State();
-    if (options.replicas > 1 || draft_.has_value()) {
 
-        if (is_empty) mesh_.relay_all(now);
-        const std::size_t other_replicas = options.replicas > 1 ? options.replicas - 1 : 0;
-        waiting_.add(other_replicas, number, commit(*std::move(delta), now, out));
-    } else {
-        if (!is_empty) commit(*std::move(delta), now, out);
-        tell({.acknowledged = number}, out);
-    }
+    if (options.replicas > 1 && delta->value == State()) mesh_.relay_all(now);
+    add_to_batch(*std::move(delta));
+    peers_wanted_.push_back(options.replicas > 1 ? options.replicas - 1 : 0);
+    ++last_update_;
+    if (peers_wanted_.size() >= largest_batch) commit(now, out);
     is_intact_ = true;
-    return number;
+    return last_update_;
 }
 
 template <crdt::delta_lattice State>
@@ -66456,25 +66542,49 @@ auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crd
 }
 
 template <crdt::delta_lattice State>
-std::uint64_t replicator<State>::commit(shared delta, steady_time now, output& out) {
-    if (draft_.has_value()) {
-        draft_->delta.merge(delta);
-        return detail::waiting_updates::unpublished;
+void replicator<State>::add_to_batch(shared delta) {
+    if (batch_.has_value()) {
+        batch_->merge(delta);
+    } else {
+        batch_ = std::move(delta);
     }
-    move_to_lineage(delta);
-    store(delta, out);
-    if (delta.value != State()) tell({.delta = delta.value}, out);
-    return mesh_.publish(std::move(delta), now);
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::acknowledge(output& out) {
-    if (waiting_.size() == 0 || draft_.has_value()) return;
-    waiting_.release(mesh_.confirmed(), [&](std::uint64_t number, std::size_t other_replicas) {
+void replicator<State>::commit(steady_time now, output& out) {
+    if (!batch_.has_value() || draft_.has_value()) return;
+    shared delta = *std::move(batch_);
+    batch_.reset();
+    const bool is_empty = delta == shared();
+    if (!is_empty) {
+        move_to_lineage(delta);
+        store(delta, out);
+        announce(delta.value, out);
+    }
+    const bool is_awaited =
+        std::ranges::any_of(peers_wanted_, [](std::size_t wanted) { return wanted > 0; });
+    if (!is_empty || is_awaited) last_position_ = mesh_.publish(std::move(delta), now);
 
-        out.events.push_back(
-            {.event = {.acknowledged = number}, .after = other_replicas > 0 ? 0 : last_token()});
-    });
+    std::uint64_t number = last_update_ - peers_wanted_.size();
+    for (const std::size_t wanted : peers_wanted_) {
+        ++number;
+        if (wanted == 0) {
+            tell({.acknowledged = number}, out);
+        } else {
+            waiting_.add(wanted, number, last_position_);
+        }
+    }
+    peers_wanted_.clear();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
+    const std::uint64_t later_updates = last_update_ - number;
+    if (later_updates < peers_wanted_.size()) {
+        peers_wanted_[peers_wanted_.size() - 1 - static_cast<std::size_t>(later_updates)] = 0;
+    } else if (waiting_.remove(number)) {
+        tell({.acknowledged = number}, out);
+    }
 }
 
 }

@@ -140,7 +140,9 @@ TEST_CASE("a delta above the limit of a record is stored as a snapshot") {
     shop_replicator replica = started(200, out);
     out.clear();
     REQUIRE(replica.update(test::view_pages(1, 100), {}, {}, out));
+    replica.tick({}, out);
     REQUIRE(replica.update(test::add_item(1), {}, {}, out));
+    replica.tick({}, out);
     CHECK(out.records.empty());
     const auto stored = out.snapshot.value_or(snapshot_request<shop_replicator::snapshot>());
     CHECK(stored.covers == 2);
@@ -156,7 +158,7 @@ TEST_CASE("the records and messages of a replicator have these bytes, for ever")
     shop_replicator::output out;
     shop_replicator replica = started(1000, out);
     REQUIRE(replica.update(test::view_pages(3), {}, {}, out));
-    replica.persisted(2, {}, out);
+    replica.persisted(1, {}, out);
     replica.tick({}, out);
     const shop_replicator::message report{.report = {{.session = 1, .confirmed = {{2, 300}}}}};
     out.messages.push_back({.to = "b", .message = report});

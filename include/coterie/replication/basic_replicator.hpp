@@ -70,7 +70,7 @@ public:
 
     /// Returns the value of this replica, with the updates that are not durable yet.
     [[nodiscard]] const State& state() const noexcept {
-        return draft_.has_value() ? draft_->state.value : mesh_.state().value;
+        return draft_.has_value() ? draft_->value : mesh_.state().value;
     }
     /// Returns the replica id for updates. Its `id` is a hash of the node's name. Its incarnation is the host's `boot`,
     /// and may change once when the node catches up.
@@ -80,18 +80,16 @@ public:
     /// Returns counters and the state of this node.
     [[nodiscard]] replicator_status status() const noexcept;
 
-    /// Calls `change(state, own_id())`, stores the delta and sends it. Returns: the number that an event acknowledges.
+    /// Calls `change(state, own_id())`. The next tick, which is due now, stores the delta and sends it.
     ///
+    /// Returns: the number that an event acknowledges.
     /// Errors: that of `change`; unreadable_value; update_in_progress if it is called from a `change`.
     template <class Change>
     std::expected<std::uint64_t, crdt::crdt_errc> update(Change&& change,
                                                          const update_options& options,
                                                          steady_time now, output& out);
     /// Acknowledges an update once it is durable here, however many replicas it has asked for.
-    void stop_waiting(std::uint64_t number, output& out) {
-        waiting_.lower_to_none(number);
-        acknowledge(out);
-    }
+    void stop_waiting(std::uint64_t number, output& out);
     /// Ends the `catch_up_time` no later than at this time, for the sake of an update with a short timeout.
     void catch_up_by(steady_time latest) noexcept {
         drafts_until_ = std::min(drafts_until_, latest);
@@ -136,16 +134,11 @@ private:
     static constexpr std::chrono::minutes witness_timeout{1};
     /// Nodes may come and go for years.
     static constexpr std::size_t most_witnesses = 4096;
-
-    /// The first updates of a start, which are neither stored nor sent yet. Their counts can join the lineage only
-    /// as long as no peer and no copy of the directory has seen them.
-    struct draft {
-        shared state;  // the state of the mesh, with these updates
-        shared delta;
-    };
+    /// A join of scattered removes gets slower as it grows, so a long burst is committed in pieces.
+    static constexpr std::size_t largest_batch = 256;
 
     [[nodiscard]] shared& current() noexcept {
-        return draft_.has_value() ? draft_->state : mesh_.state();
+        return draft_.has_value() ? *draft_ : mesh_.state();
     }
     [[nodiscard]] persist_token last_token() const noexcept {
         return log_.has_value() ? log_->last() : 0;
@@ -160,8 +153,8 @@ private:
 
     template <class Change>
     std::expected<shared, crdt::crdt_errc> apply(Change& change);
-    std::uint64_t commit(shared delta, steady_time now, output& out);
-    void acknowledge(output& out);
+    void add_to_batch(shared delta);
+    void commit(steady_time now, output& out);
     void take_changes(output& out);
     void store(const shared& delta, output& out);
     void tell(event e, output& out) const {
@@ -173,9 +166,8 @@ private:
     void begin_lineage();
     void catch_up(steady_time now, output& out);
     [[nodiscard]] bool has_state_of_witnesses() const;
-    void take_over(steady_time now, output& out);
+    void take_over();
     void seal_own_id();
-    void publish_draft(steady_time now, output& out);
     void move_to_lineage(shared& delta);
     void raise_version(const causality::replica_id& name, shared& delta);
 
@@ -187,11 +179,14 @@ private:
     bool are_peers_changed_ = true;
     bool are_peers_fixed_ = true;
 
-    std::optional<crdt::detail::delta_log<State>>
-        log_;  // A node without one keeps the value in memory.
+    // A node without a log keeps the value in memory.
+    std::optional<crdt::detail::delta_log<State>> log_;
     persist_token durable_ = 0;
     persist_token token_of_tick_ = 0;
 
+    // The updates since the last tick share one record, one event and one delta.
+    std::optional<shared> batch_;
+    std::vector<std::size_t> peers_wanted_;  // by each update of the batch
     detail::waiting_updates waiting_;
     std::uint64_t last_update_ = 0;
     std::uint64_t last_position_ = 0;  // of the latest own delta
@@ -201,7 +196,9 @@ private:
 
     crdt::detail::stored_lineage recovered_;
     crdt::detail::lineage lineage_;
-    std::optional<draft> draft_;
+    // The state of the mesh with the first updates of a start, which holds their batch back. Their counts can join the
+    // lineage only as long as no peer and no copy of the directory has seen them.
+    std::optional<shared> draft_;
     steady_time drafts_until_;
     steady_time forget_witnesses_at_;
     bool is_caught_up_ = false;

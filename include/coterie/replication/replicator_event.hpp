@@ -27,7 +27,7 @@ struct replicator_status {
     /// whether it has merged the state of each peer since its start, and has taken over from earlier starts
     bool is_caught_up = false;
     std::uint64_t updates = 0;  ///< updates that this node has applied
-    std::uint64_t waiting = 0;  ///< updates that wait for other replicas, or for the takeover
+    std::uint64_t waiting = 0;  ///< updates that wait for a tick, the takeover or other replicas
     std::uint64_t relayed = 0;  ///< deltas that this node has passed on for other writers
     std::uint64_t snapshots = 0;
     crdt::anti_entropy_status exchange;  ///< peers and messages

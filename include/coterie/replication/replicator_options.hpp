@@ -46,7 +46,7 @@ struct replicator_options {
 
 /// The options of one update.
 struct update_options {
-    /// How many replicas must have the update before it is acknowledged: this one, and so many less one of its peers.
+    /// How many replicas must have the update before it is acknowledged: this one, and direct peers.
     /// 0 counts as 1.
     std::size_t replicas = 1;
 

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <span>
-#include <utility>
 
 #include <coterie/core/detail/platform.hpp>
 
@@ -16,46 +16,49 @@ namespace coterie::inline v0::replication::detail {
 
 class waiting_updates {
 public:
-    /// The position of an update that has not left this node yet.
-    static constexpr std::uint64_t unpublished = ~std::uint64_t{0};
-
-    [[nodiscard]] std::size_t size() const noexcept { return positions_.size(); }
-
-    /// Lets an update wait until so many peers have confirmed a position. Requires: later updates have no earlier one.
-    void add(std::size_t peers, std::uint64_t update, std::uint64_t position) {
-        positions_[{peers, update}] = position;
+    [[nodiscard]] std::size_t size() const noexcept {
+        std::size_t sum = 0;
+        for (const auto& [peers, queue] : queues_) sum += queue.size();
+        return sum;
     }
-    /// Lets an update wait for no peer, if it is still there.
-    void lower_to_none(std::uint64_t update) {
-        for (auto group = positions_.begin(); group != positions_.end();) {
-            const std::size_t peers = group->first.first;
-            if (positions_.erase({peers, update}) > 0) return add(0, update, 0);
-            group = positions_.lower_bound({peers + 1, 0});
+
+    /// Lets an update wait until so many peers have confirmed a position.
+    /// Requires: peers > 0; numbers and positions do not decrease.
+    void add(std::size_t peers, std::uint64_t number, std::uint64_t position) {
+        queues_[peers].push_back({number, position});
+    }
+
+    /// Returns whether the update was waiting.
+    bool remove(std::uint64_t number) {
+        for (auto& [peers, queue] : queues_) {
+            const auto found = std::ranges::lower_bound(queue, number, {}, &update::number);
+            if (found == queue.end() || found->number != number) continue;
+            queue.erase(found);
+            return true;
         }
-    }
-    /// Gives the unpublished updates their position.
-    void publish_at(std::uint64_t position) noexcept {
-        for (auto& entry : positions_) entry.second = std::min(entry.second, position);
+        return false;
     }
 
-    /// Calls `done(update, peers)` for each that enough peers have. `confirmed` has their positions, the largest first.
+    /// Calls `done(number)` for each that enough peers have. `confirmed` has their positions, the largest first.
     template <class Done>
     void release(std::span<const std::uint64_t> confirmed, const Done& done) {
-        for (auto at = positions_.begin(); at != positions_.end();) {
-            const auto [peers, update] = at->first;
+        for (auto& [peers, queue] : queues_) {
             if (peers > confirmed.size()) return;
-            if (peers == 0 || at->second <= confirmed[peers - 1]) {
-                at = positions_.erase(at);
-                done(update, peers);
-            } else {
-                at = positions_.lower_bound({peers + 1, 0});
+            while (!queue.empty() && queue.front().position <= confirmed[peers - 1]) {
+                done(queue.front().number);
+                queue.pop_front();
             }
         }
     }
 
 private:
-    // The key is the number of peers, and then that of the update. So each group completes from its front.
-    std::map<std::pair<std::size_t, std::uint64_t>, std::uint64_t> positions_;
+    struct update {
+        std::uint64_t number;
+        std::uint64_t position;
+    };
+
+    // Updates that wait for the same number of peers complete in their order.
+    std::map<std::size_t, std::deque<update>> queues_;
 };
 
 }  // namespace coterie::inline v0::replication::detail

@@ -41,9 +41,13 @@ void replicator<State>::catch_up(steady_time now, output& out) {
         is_caught_up_ = true;
         // The neighbours of a node in memory may have lost their states with it, while a node behind them has not.
         if (!log_.has_value() && !mesh_.is_full_mesh()) options_.takes_over = false;
-        if (may_take_over()) take_over(now, out);
+        if (may_take_over()) take_over();
     }
-    if (is_caught_up_ || now >= drafts_until_) publish_draft(now, out);
+    if (draft_.has_value() && (is_caught_up_ || now >= drafts_until_)) {
+        mesh_.state() = *std::move(draft_);
+        draft_.reset();
+    }
+    commit(now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -57,21 +61,21 @@ bool replicator<State>::has_state_of_witnesses() const {
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::take_over(steady_time now, output& out) {
+void replicator<State>::take_over() {
     if (has_own_shares_) seal_own_id();
     if (inheritance::has_shares && !lineage_.is_owned()) {
         lineage_.own();
         // The new version tells any copy of this directory that the lineage is taken.
         shared claim;
         raise_version(lineage_.second_name(), claim);
-        commit(std::move(claim), now, out);
+        add_to_batch(std::move(claim));
     }
     if constexpr (inheritance::has_quota) {
         const auto inherit = [](State& value, const causality::replica_id& me) {
             crdt::detail::quota_heir{me}.inherit(value);
         };
         auto delta = apply(inherit);
-        if (delta.has_value() && delta->value != State()) commit(*std::move(delta), now, out);
+        if (delta.has_value() && delta->value != State()) add_to_batch(*std::move(delta));
     }
 }
 
@@ -81,16 +85,6 @@ void replicator<State>::seal_own_id() {
     lineage_.add_sealed(me_);
     me_.incarnation = coterie::detail::mix64(~me_.incarnation);
     has_own_shares_ = false;
-}
-
-template <crdt::delta_lattice State>
-void replicator<State>::publish_draft(steady_time now, output& out) {
-    if (!draft_.has_value()) return;
-    shared delta = std::move(draft_->delta);
-    draft_.reset();
-    mesh_.state().merge(delta);
-    waiting_.publish_at(commit(std::move(delta), now, out));
-    acknowledge(out);
 }
 
 template <crdt::delta_lattice State>

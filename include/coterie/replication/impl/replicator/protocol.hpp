@@ -74,11 +74,17 @@ std::expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const st
                                                                         const message& m,
                                                                         steady_time now,
                                                                         output& out) {
+    commit(now, out);
     const auto taken = mesh_.receive(from, m, now, from_mesh_);
     take_changes(out);
     pass_messages(out);
     if (m.report.has_value()) catch_up(now, out);
-    acknowledge(out);
+    if (waiting_.size() > 0) {
+        // An update leaves this node only when it is durable, so these events wait for no record.
+        waiting_.release(mesh_.confirmed(), [&out](std::uint64_t number) {
+            out.events.push_back(event{.acknowledged = number});
+        });
+    }
     return taken;
 }
 
@@ -90,7 +96,7 @@ void replicator<State>::take_changes(output& out) {
     // This comes first for all changes, since a snapshot after the first would have them all.
     for (const auto& change : from_mesh_.events) {
         if (knows_version && lineage_.appears_in(change.event.versions)) lineage_.renew();
-        if (draft_.has_value()) draft_->state.merge(change.event);
+        if (draft_.has_value()) draft_->merge(change.event);
     }
     for (auto& change : from_mesh_.events) {
         store(change.event, out);
@@ -101,6 +107,7 @@ void replicator<State>::take_changes(output& out) {
 template <crdt::delta_lattice State>
 void replicator<State>::tick(steady_time now, output& out) {
     has_ticked_ = true;
+    commit(now, out);
     catch_up(now, out);
     if (!may_send()) return;
     mesh_.tick(now, from_mesh_);
@@ -111,7 +118,7 @@ void replicator<State>::tick(steady_time now, output& out) {
 
 template <crdt::delta_lattice State>
 bool replicator<State>::may_stop_host() const {
-    if (draft_.has_value() || sent_position_ < last_position_) return false;
+    if (batch_.has_value() || sent_position_ < last_position_) return false;
     const std::vector<std::uint64_t> confirmed = mesh_.confirmed();
     return log_.has_value() || confirmed.empty() || confirmed.front() >= last_position_;
 }
@@ -141,7 +148,8 @@ void replicator<State>::store(const shared& delta, output& out) {
 
 template <crdt::delta_lattice State>
 std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
-    if (!has_ticked_) return steady_time::min();
+    const bool is_batch_due = batch_.has_value() && !draft_.has_value();
+    if (!has_ticked_ || is_batch_due) return steady_time::min();
     steady_time due = may_send() ? mesh_.next_deadline() : steady_time::max();
     if (draft_.has_value()) due = std::min(due, drafts_until_);
     if (!is_caught_up_) due = std::min(due, forget_witnesses_at_);
@@ -154,7 +162,7 @@ replicator_status replicator<State>::status() const noexcept {
     return {.is_durable = log_.has_value(),
             .is_caught_up = is_caught_up_,
             .updates = last_update_,
-            .waiting = waiting_.size(),
+            .waiting = waiting_.size() + peers_wanted_.size(),
             .relayed = mesh_.relayed(),
             .snapshots = log_.has_value() ? log_->snapshots() : 0,
             .exchange = mesh_.status()};

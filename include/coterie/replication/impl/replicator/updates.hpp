@@ -3,6 +3,7 @@
 
 // How a `replicator` applies an update of its own node. replication/replicator.hpp includes this header.
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -19,7 +20,6 @@
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
-#include <coterie/replication/detail/replicator/waiting_updates.hpp>
 
 namespace coterie::inline v0::replication {
 
@@ -29,26 +29,20 @@ std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
     Change&& change, const update_options& options, steady_time now, output& out) {
     if (changes_on_stack_ > 0) return std::unexpected(crdt::crdt_errc::update_in_progress);
     const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
-    if (awaits_lineage && now < drafts_until_ && !draft_.has_value())
-        draft_.emplace(draft{.state = mesh_.state(), .delta = {}});
+    if (awaits_lineage && now < drafts_until_ && !draft_.has_value()) draft_ = mesh_.state();
 
     auto delta = apply(change);
     if (!delta.has_value()) return std::unexpected(delta.error());
 
     is_intact_ = false;
-    const std::uint64_t number = ++last_update_;
-    const bool is_empty = delta->value == State();
-    if (options.replicas > 1 || draft_.has_value()) {
-        // A client may repeat an update that this node has from another writer. The peers must then have that one.
-        if (is_empty) mesh_.relay_all(now);
-        const std::size_t other_replicas = options.replicas > 1 ? options.replicas - 1 : 0;
-        waiting_.add(other_replicas, number, commit(*std::move(delta), now, out));
-    } else {
-        if (!is_empty) commit(*std::move(delta), now, out);
-        tell({.acknowledged = number}, out);
-    }
+    // A client may repeat an update that this node has from another writer. The peers must then have that one.
+    if (options.replicas > 1 && delta->value == State()) mesh_.relay_all(now);
+    add_to_batch(*std::move(delta));
+    peers_wanted_.push_back(options.replicas > 1 ? options.replicas - 1 : 0);
+    ++last_update_;
+    if (peers_wanted_.size() >= largest_batch) commit(now, out);
     is_intact_ = true;
-    return number;
+    return last_update_;
 }
 
 /// Changes the value, all or not at all. Returns: the delta.
@@ -81,29 +75,51 @@ auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crd
     return delta;
 }
 
-/// Stores, announces and sends an own delta. Returns: the position that a peer confirms when it has it.
 template <crdt::delta_lattice State>
-std::uint64_t replicator<State>::commit(shared delta, steady_time now, output& out) {
-    if (draft_.has_value()) {
-        draft_->delta.merge(delta);
-        return detail::waiting_updates::unpublished;
+void replicator<State>::add_to_batch(shared delta) {
+    if (batch_.has_value()) {
+        batch_->merge(delta);
+    } else {
+        batch_ = std::move(delta);
     }
-    move_to_lineage(delta);
-    store(delta, out);
-    announce(delta.value, out);
-    last_position_ = mesh_.publish(std::move(delta), now);
-    return last_position_;
 }
 
-/// Acknowledges the waiting updates that enough peers have.
+/// Stores, announces and publishes the batch. It comes before all else that may store or send the state.
 template <crdt::delta_lattice State>
-void replicator<State>::acknowledge(output& out) {
-    if (waiting_.size() == 0 || draft_.has_value()) return;
-    waiting_.release(mesh_.confirmed(), [&](std::uint64_t number, std::size_t other_replicas) {
-        // An update that a peer has is durable here, so its event need not wait for later records.
-        out.events.push_back(
-            {.event = {.acknowledged = number}, .after = other_replicas > 0 ? 0 : last_token()});
-    });
+void replicator<State>::commit(steady_time now, output& out) {
+    if (!batch_.has_value() || draft_.has_value()) return;
+    shared delta = *std::move(batch_);
+    batch_.reset();
+    const bool is_empty = delta == shared();
+    if (!is_empty) {
+        move_to_lineage(delta);
+        store(delta, out);
+        announce(delta.value, out);
+    }
+    const bool is_awaited =
+        std::ranges::any_of(peers_wanted_, [](std::size_t wanted) { return wanted > 0; });
+    if (!is_empty || is_awaited) last_position_ = mesh_.publish(std::move(delta), now);
+
+    std::uint64_t number = last_update_ - peers_wanted_.size();
+    for (const std::size_t wanted : peers_wanted_) {
+        ++number;
+        if (wanted == 0) {
+            tell({.acknowledged = number}, out);
+        } else {
+            waiting_.add(wanted, number, last_position_);
+        }
+    }
+    peers_wanted_.clear();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
+    const std::uint64_t later_updates = last_update_ - number;
+    if (later_updates < peers_wanted_.size()) {
+        peers_wanted_[peers_wanted_.size() - 1 - static_cast<std::size_t>(later_updates)] = 0;
+    } else if (waiting_.remove(number)) {
+        tell({.acknowledged = number}, out);
+    }
 }
 
 }  // namespace coterie::inline v0::replication
