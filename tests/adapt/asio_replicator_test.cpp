@@ -10,7 +10,6 @@
 #include <thread>
 #include <vector>
 
-#include <asio/post.hpp>
 #include <asio/use_future.hpp>
 
 #include <coterie/adapt/asio_handle.hpp>
@@ -69,7 +68,8 @@ TEST_CASE("threads update replicators in memory, which find each other through a
     };
     std::promise<bool> stopped;
     auto& first = nodes[0]->host();
-    asio::post(first.executor(), [&] {
+    // The callback runs on the host's thread, so no tick comes between its two calls.
+    handles[0].read(value_of, patience, [&](const auto& /*count*/) {
         first.find<shared_counter>("count")->update(add, patience, [](const auto& /*stored*/) {});
         first.stop(patience, [&](bool is_in_time) { stopped.set_value(is_in_time); });
     });

@@ -102,8 +102,8 @@ public:
         REQUIRE(world.run_until([&] { return outcome.has_value(); }, 2 * timeout));
         return outcome.value_or(result());
     }
-    void update(trace::node_id n, change f, std::size_t replicas = 1) {
-        REQUIRE(try_update(n, std::move(f), replicas).has_value());
+    void update(trace::node_id n, const change& f, std::size_t replicas = 1) {
+        REQUIRE(try_update(n, f, replicas).has_value());
     }
 
     void settle() { world.run_for(std::chrono::seconds(10)); }
