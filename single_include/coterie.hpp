@@ -62375,7 +62375,7 @@ public:
     using event = replicator_event<State>;
     using error = crdt::anti_entropy_errc;
     using record = crdt::detail::log_entry;
-    using snapshot = record;
+    using snapshot = crdt::detail::log_entry;
     using output = protocol_output<address, message, event, record>;
 
     template <class Front>

@@ -80,11 +80,11 @@ private:
     [[nodiscard]] bool is_counter_right(const shop& s, int key, const numbers& seen) const {
         // A replica that lacks a cause of an operation may still show what that one has replaced.
         if (key >= first_removable && !is_causally_closed(seen)) return true;
-        const numbers counted = alive(kind::count, key, seen);
-        if (s.views.contains(key) == counted.empty()) return false;
+        const numbers surviving = alive(kind::count, key, seen);
+        if (s.views.contains(key) == surviving.empty()) return false;
         const std::int64_t value = s.views.find_or_default(key).value();
-        if (key < first_removable) return value == sum(counted);
-        return sum(counted) <= value && value <= sum(may_count(key, seen));
+        if (key < first_removable) return value == sum(surviving);
+        return sum(surviving) <= value && value <= sum(may_count(key, seen));
     }
 
     [[nodiscard]] bool is_causally_closed(const numbers& seen) const {

@@ -72,7 +72,8 @@ GROUPS = {
         ("propose propose", "Appends commands"),
         ("run_on start receive tick next_deadline restore replay persisted stream_changed met", "The functions of")],
     "quorum/nrw.hpp": [("read_availability write_availability availability", "Returns the same, if node i")],
-    "crdt/anti_entropy.hpp": [("status", "Returns the state of the replica"), ("buffered", "Deprecated: use status")],
+    "crdt/basic_anti_entropy.hpp": [("status", "Returns the state of the replica"),
+                                    ("buffered", "Deprecated: use status")],
     "replication/epoch_log.hpp": [
         ("epoch_at", "Returns the epoch of an entry, also of one that is gone. "
                      "It is 0 if the epoch is not remembered, and for index 0.")],
