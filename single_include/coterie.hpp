@@ -62374,8 +62374,11 @@ public:
     using message = crdt::detail::mesh_message<State>;
     using event = replicator_event<State>;
     using error = crdt::anti_entropy_errc;
+
     using record = crdt::detail::log_entry;
+
     using snapshot = crdt::detail::log_entry;
+
     using output = protocol_output<address, message, event, record>;
 
     template <class Front>

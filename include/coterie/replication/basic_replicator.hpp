@@ -50,8 +50,11 @@ public:
     using message = crdt::detail::mesh_message<State>;
     using event = replicator_event<State>;
     using error = crdt::anti_entropy_errc;
+    /// An encoded delta.
     using record = crdt::detail::log_entry;
+    /// An encoded state.
     using snapshot = crdt::detail::log_entry;
+    /// What the calls append to.
     using output = protocol_output<address, message, event, record>;
 
     /// The calls that a host and a handle offer.
