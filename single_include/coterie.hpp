@@ -61578,8 +61578,8 @@ private:
     std::size_t max_record_;
     std::size_t snapshot_after_bytes_;
     persist_token last_ = 0;
-    persist_token token_of_snapshot_ =
-        0;
+
+    persist_token token_of_snapshot_ = 0;
     std::size_t record_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;
     std::uint64_t snapshots_ = 0;
@@ -66537,7 +66537,7 @@ auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crd
     shared delta{.value = *std::move(changes)};
     if constexpr (!crdt::detail::is_flat<State>) {
 
-        if (!decode<shared>(encode(delta), coterie::detail::stored_limits()).has_value())
+        if (!try_encode(delta, coterie::detail::stored_limits()).has_value())
             return std::unexpected(crdt::crdt_errc::unreadable_value);
     }
     work.keep();

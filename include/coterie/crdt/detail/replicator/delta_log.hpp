@@ -38,7 +38,7 @@ public:
     delta_log(std::size_t max_record, std::size_t snapshot_after_bytes)
         : max_record_(max_record), snapshot_after_bytes_(snapshot_after_bytes) {}
 
-    /// Returns the token that is durable once all is that was appended.
+    /// Returns the token of the last record or snapshot.
     [[nodiscard]] persist_token last() const noexcept { return last_; }
     [[nodiscard]] std::uint64_t snapshots() const noexcept { return snapshots_; }
 
@@ -117,8 +117,8 @@ private:
     std::size_t max_record_;
     std::size_t snapshot_after_bytes_;
     persist_token last_ = 0;
-    persist_token token_of_snapshot_ =
-        0;                          // of the last one that stood for a delta too large for a record
+    // The last snapshot that stood for a delta too large for a record has taken this token.
+    persist_token token_of_snapshot_ = 0;
     std::size_t record_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;
     std::uint64_t snapshots_ = 0;

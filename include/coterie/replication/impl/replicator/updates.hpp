@@ -68,7 +68,7 @@ auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crd
     shared delta{.value = *std::move(changes)};
     if constexpr (!crdt::detail::is_flat<State>) {
         // One record that does not decode would keep this node from starting, and its peers from catching up.
-        if (!decode<shared>(encode(delta), coterie::detail::stored_limits()).has_value())
+        if (!try_encode(delta, coterie::detail::stored_limits()).has_value())
             return std::unexpected(crdt::crdt_errc::unreadable_value);
     }
     work.keep();
