@@ -82,13 +82,34 @@
 #include <cstdlib>
 
 // <coterie/core/detail/platform.hpp>
-#include <version>
-
-#ifndef __cpp_lib_expected
+#if !defined(__cpp_concepts) || __cpp_concepts < 201907L
 #error \
-    "coterie needs C++23 and std::expected. Compile with -std=c++23, by g++ 12 or later, or by clang 19 or later."
+    "coterie needs C++20. Compile with -std=c++20 or later, by g++ 11 or later, or by clang 16 or later."
 
 #include <stopped_by_the_error_above>
+#endif
+
+#include <version>
+
+#ifdef __cpp_lib_expected
+#define COTERIE_HAS_STD_EXPECTED 1
+#define COTERIE_DETAIL_ABI v0
+#define COTERIE_DETAIL_SHARED_ABI inline v0
+#else
+#define COTERIE_HAS_STD_EXPECTED 0
+#define COTERIE_DETAIL_ABI v0_cxx20
+#define COTERIE_DETAIL_SHARED_ABI v0
+#endif
+
+#ifdef COTERIE_SEPARATE_COMPILATION
+#define COTERIE_DETAIL_DECL
+#else
+#define COTERIE_DETAIL_DECL inline
+#endif
+#if defined(COTERIE_SEPARATE_COMPILATION) && !defined(COTERIE_IMPLEMENTATION)
+#define COTERIE_DETAIL_DEFINITIONS 0
+#else
+#define COTERIE_DETAIL_DEFINITIONS 1
 #endif
 
 #if defined(__linux__) && !defined(COTERIE_PORTABLE_POSIX)
@@ -115,21 +136,23 @@
          : ::coterie::detail::assert_failed((options).find_bad(), __FILE__, __LINE__))
 #elif !defined(COTERIE_DETAIL_REQUIRE_VALID)
 
-#define COTERIE_DETAIL_REQUIRE_VALID(options)                                             \
-    do {                                                                                  \
-        if (const char* const bad_option = (options).find_bad())                          \
-            ::coterie::detail::print_broken_precondition(bad_option, __FILE__, __LINE__); \
-        COTERIE_ASSERT((options).find_bad() == nullptr);                                  \
+#define COTERIE_DETAIL_REQUIRE_VALID(options)                                                 \
+    do {                                                                                      \
+        if (const char* const bad_option = (options).find_bad())                              \
+            ::coterie::v0::detail::print_broken_precondition(bad_option, __FILE__, __LINE__); \
+        COTERIE_ASSERT((options).find_bad() == nullptr);                                      \
     } while (false)
 #endif
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 using assert_handler = void (*)(const char* condition, const char* file, unsigned line);
 
 inline assert_handler set_assert_handler(assert_handler handler) noexcept;
 
-namespace detail {
+}
+
+namespace coterie::COTERIE_DETAIL_SHARED_ABI::detail {
 
 inline void print_broken_precondition(const char* condition, const char* file, unsigned line) {
     std::fprintf(stderr, "%s:%u: precondition broken: %s\n", file, line, condition);
@@ -138,17 +161,23 @@ inline void print_broken_precondition(const char* condition, const char* file, u
 COTERIE_DETAIL_PROCESS_WIDE inline constinit assert_handler current_assert_handler =
     print_broken_precondition;
 
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+namespace detail {
+
 [[noreturn]] inline void assert_failed(const char* condition, const char* file, unsigned line) {
-    current_assert_handler(condition, file, line);
+    v0::detail::current_assert_handler(condition, file, line);
     std::abort();
 }
 
 }
 
 inline assert_handler set_assert_handler(assert_handler handler) noexcept {
-    const assert_handler previous = detail::current_assert_handler;
-    detail::current_assert_handler =
-        handler != nullptr ? handler : detail::print_broken_precondition;
+    const assert_handler previous = v0::detail::current_assert_handler;
+    v0::detail::current_assert_handler =
+        handler != nullptr ? handler : v0::detail::print_broken_precondition;
     return previous;
 }
 
@@ -160,10 +189,594 @@ inline assert_handler set_assert_handler(assert_handler handler) noexcept {
 #include <span>
 #include <string>
 #include <string_view>
+
+// <coterie/core/detail/unexpected_stand_in.hpp>
+#if !COTERIE_HAS_STD_EXPECTED
+#include <cstdlib>
+#include <exception>
+#include <initializer_list>
+#include <type_traits>
+#include <utility>
+
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+struct unexpect_t {
+    explicit unexpect_t() = default;
+};
+inline constexpr unexpect_t unexpect{};
+
+template <class E>
+class unexpected {
+public:
+    template <class From = E>
+        requires(!std::is_same_v<std::remove_cvref_t<From>, unexpected> &&
+                 !std::is_same_v<std::remove_cvref_t<From>, std::in_place_t> &&
+                 std::is_constructible_v<E, From>)
+    constexpr explicit unexpected(From&& from) : error_(std::forward<From>(from)) {}
+
+    template <class... Args>
+        requires std::is_constructible_v<E, Args...>
+    constexpr explicit unexpected(std::in_place_t  , Args&&... args)
+        : error_(std::forward<Args>(args)...) {}
+
+    template <class U, class... Args>
+        requires std::is_constructible_v<E, std::initializer_list<U>&, Args...>
+    constexpr explicit unexpected(std::in_place_t  , std::initializer_list<U> list,
+                                  Args&&... args)
+        : error_(list, std::forward<Args>(args)...) {}
+
+    [[nodiscard]] constexpr E& error() & noexcept { return error_; }
+    [[nodiscard]] constexpr const E& error() const& noexcept { return error_; }
+    [[nodiscard]] constexpr E&& error() && noexcept { return std::move(error_); }
+    [[nodiscard]] constexpr const E&& error() const&& noexcept { return std::move(error_); }
+
+    constexpr void swap(unexpected& other) noexcept(std::is_nothrow_swappable_v<E>) {
+        using std::swap;
+        swap(error_, other.error_);
+    }
+    friend constexpr void swap(unexpected& a,
+                               unexpected& b) noexcept(std::is_nothrow_swappable_v<E>)
+        requires std::is_swappable_v<E>
+    {
+        a.swap(b);
+    }
+
+    template <class G>
+    friend constexpr bool operator==(const unexpected& a, const unexpected<G>& b) {
+        return a.error() == b.error();
+    }
+
+private:
+    E error_;
+};
+
+template <class E>
+unexpected(E) -> unexpected<E>;
+
+template <class E>
+class bad_expected_access;
+
+template <>
+class bad_expected_access<void> : public std::exception {
+public:
+    [[nodiscard]] const char* what() const noexcept override {
+        return "value() of a coterie::expected that holds an error";
+    }
+
+protected:
+    bad_expected_access() = default;
+};
+
+template <class E>
+class bad_expected_access : public bad_expected_access<void> {
+public:
+    explicit bad_expected_access(E cause) : error_(std::move(cause)) {}
+
+    [[nodiscard]] E& error() & noexcept { return error_; }
+    [[nodiscard]] const E& error() const& noexcept { return error_; }
+    [[nodiscard]] E&& error() && noexcept { return std::move(error_); }
+    [[nodiscard]] const E&& error() const&& noexcept { return std::move(error_); }
+
+private:
+    E error_;
+};
+
+namespace detail {
+
+template <class T>
+inline constexpr bool is_unexpected_type = false;
+template <class E>
+inline constexpr bool is_unexpected_type<unexpected<E>> = true;
+
+template <class E>
+[[noreturn]] void throw_bad_access([[maybe_unused]] E error) {
+#ifdef __cpp_exceptions
+    throw bad_expected_access<E>(std::move(error));
+#else
+    std::abort();
+#endif
+}
+
+}
+
+}
+#endif
+
+// <coterie/core/detail/expected_stand_in.hpp>
+#if !COTERIE_HAS_STD_EXPECTED
+
+#include <initializer_list>
+#include <optional>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class T, class E>
+class expected;
+
+namespace detail {
+
+template <class T>
+inline constexpr bool is_expected_type = false;
+template <class T, class E>
+inline constexpr bool is_expected_type<expected<T, E>> = true;
+
+struct void_value {
+    explicit void_value() = default;
+    friend constexpr bool operator==(void_value, void_value) = default;
+};
+template <class T>
+using value_slot = std::conditional_t<std::is_void_v<T>, void_value, std::remove_cv_t<T>>;
+
+template <class T, class E>
+concept both_copy = std::is_copy_constructible_v<T> && std::is_copy_constructible_v<E>;
+template <class T, class E>
+concept both_copy_trivially = both_copy<T, E> && std::is_trivially_copy_constructible_v<T> &&
+                              std::is_trivially_copy_constructible_v<E>;
+template <class T, class E>
+concept both_move = std::is_move_constructible_v<T> && std::is_move_constructible_v<E>;
+template <class T, class E>
+concept both_move_trivially = both_move<T, E> && std::is_trivially_move_constructible_v<T> &&
+                              std::is_trivially_move_constructible_v<E>;
+template <class T, class E>
+concept both_end_trivially =
+    std::is_trivially_destructible_v<T> && std::is_trivially_destructible_v<E>;
+template <class T, class E>
+concept both_move_safely =
+    std::is_nothrow_move_constructible_v<T> && std::is_nothrow_move_constructible_v<E>;
+template <class T, class E>
+concept one_moves_safely =
+    std::is_nothrow_move_constructible_v<T> || std::is_nothrow_move_constructible_v<E>;
+
+template <class From, class Result, class T, class Plain = std::remove_cvref_t<From>>
+concept value_for =
+    !std::is_void_v<T> && !std::is_same_v<Plain, Result> && !is_unexpected_type<Plain> &&
+    !std::is_same_v<Plain, std::in_place_t> && !std::is_same_v<Plain, unexpect_t> &&
+    !(std::is_same_v<std::remove_cv_t<T>, bool> && is_expected_type<Plain>) &&
+    std::is_constructible_v<T, From>;
+
+template <class Other, class U, class G, class T, class E>
+concept converts_by_parts =
+    !std::is_same_v<Other, expected<T, E>> &&
+    std::is_void_v<T> == std::is_void_v<typename Other::value_type> &&
+    std::is_constructible_v<value_slot<T>, U> && std::is_constructible_v<E, G> &&
+    (std::is_same_v<std::remove_cv_t<T>, bool> || !std::is_constructible_v<T, Other>) &&
+    !std::is_constructible_v<E, Other>;
+
+template <class New, class Old, class From>
+constexpr void switch_member(New& fresh, Old& old, From&& from) {
+    if constexpr (std::is_nothrow_constructible_v<New, From>) {
+        old.~Old();
+        std::construct_at(std::addressof(fresh), std::forward<From>(from));
+    } else if constexpr (std::is_nothrow_move_constructible_v<New>) {
+        New made(std::forward<From>(from));
+        detail::switch_member(fresh, old, std::move(made));
+    } else {
+        struct backup {
+            Old saved;
+            Old* place;
+            constexpr ~backup() {
+                if (place != nullptr) std::construct_at(place, std::move(saved));
+            }
+        } undo{std::move(old), std::addressof(old)};
+        old.~Old();
+        std::construct_at(std::addressof(fresh), std::forward<From>(from));
+        undo.place = nullptr;
+    }
+}
+
+}
+
+template <class T, class E>
+class expected {
+    using slot = detail::value_slot<T>;
+
+    using lvalue = std::add_lvalue_reference_t<T>;
+    using rvalue = std::add_rvalue_reference_t<T>;
+    using const_lvalue = std::remove_const_t<std::add_lvalue_reference_t<const T>>;
+    using const_rvalue = std::remove_const_t<std::add_rvalue_reference_t<const T>>;
+
+public:
+    using value_type = T;
+    using error_type = E;
+    using unexpected_type = unexpected<E>;
+    template <class U>
+    using rebind = expected<U, E>;
+
+    constexpr expected() noexcept(std::is_nothrow_default_constructible_v<slot>)
+        requires std::is_default_constructible_v<slot>
+        : value_(), has_value_(true) {}
+
+    expected(const expected&)
+        requires detail::both_copy_trivially<slot, E>
+    = default;
+    expected(expected&&)
+        requires detail::both_move_trivially<slot, E>
+    = default;
+    ~expected()
+        requires detail::both_end_trivially<slot, E>
+    = default;
+
+    constexpr expected(const expected& other)
+        requires detail::both_copy<slot, E>
+        : has_value_(other.has_value_) {
+        construct_from(other);
+    }
+    constexpr expected(expected&& other) noexcept(detail::both_move_safely<slot, E>)
+        requires detail::both_move<slot, E>
+        : has_value_(other.has_value_) {
+        construct_from(std::move(other));
+    }
+    constexpr ~expected() { destroy(); }
+
+    template <class U, class G>
+        requires detail::converts_by_parts<expected<U, G>, const detail::value_slot<U>&, const G&,
+                                           T, E>
+    constexpr explicit(!std::is_convertible_v<const detail::value_slot<U>&, slot> ||
+                       !std::is_convertible_v<const G&, E>) expected(const expected<U, G>& other)
+        : has_value_(other.has_value_) {
+        construct_from(other);
+    }
+    template <class U, class G>
+        requires detail::converts_by_parts<expected<U, G>, detail::value_slot<U>, G, T, E>
+    constexpr explicit(!std::is_convertible_v<U, T> || !std::is_convertible_v<G, E>)
+        expected(expected<U, G>&& other)
+        : has_value_(other.has_value_) {
+        construct_from(std::move(other));
+    }
+
+    template <detail::value_for<expected, T> From = slot>
+    constexpr explicit(!std::is_convertible_v<From, T>) expected(From&& from)
+        : value_(std::forward<From>(from)), has_value_(true) {}
+
+    template <class G>
+        requires std::is_constructible_v<E, const G&>
+    constexpr explicit(!std::is_convertible_v<const G&, E>) expected(const unexpected<G>& failure)
+        : error_(failure.error()), has_value_(false) {}
+    template <class G>
+        requires std::is_constructible_v<E, G>
+    constexpr explicit(!std::is_convertible_v<G, E>) expected(unexpected<G>&& failure)
+        : error_(std::move(failure).error()), has_value_(false) {}
+
+    template <class... Args>
+        requires std::is_constructible_v<slot, Args...>
+    constexpr explicit expected(std::in_place_t  , Args&&... args)
+        : value_(std::forward<Args>(args)...), has_value_(true) {}
+    template <class U, class... Args>
+        requires std::is_constructible_v<slot, std::initializer_list<U>&, Args...>
+    constexpr explicit expected(std::in_place_t  , std::initializer_list<U> list,
+                                Args&&... args)
+        : value_(list, std::forward<Args>(args)...), has_value_(true) {}
+
+    template <class... Args>
+        requires std::is_constructible_v<E, Args...>
+    constexpr explicit expected(unexpect_t  , Args&&... args)
+        : error_(std::forward<Args>(args)...), has_value_(false) {}
+    template <class U, class... Args>
+        requires std::is_constructible_v<E, std::initializer_list<U>&, Args...>
+    constexpr explicit expected(unexpect_t  , std::initializer_list<U> list, Args&&... args)
+        : error_(list, std::forward<Args>(args)...), has_value_(false) {}
+
+    constexpr expected& operator=(const expected& other)
+        requires detail::both_copy<slot, E> && detail::one_moves_safely<slot, E> &&
+                 (!std::is_const_v<T>) && std::is_copy_assignable_v<slot> &&
+                 std::is_copy_assignable_v<E>
+    {
+        return other.has_value_ ? assign_value(other.value_) : assign_error(other.error_);
+    }
+    constexpr expected& operator=(expected&& other) noexcept(
+        detail::both_move_safely<slot, E> && std::is_nothrow_move_assignable_v<slot> &&
+        std::is_nothrow_move_assignable_v<E>)
+        requires detail::both_move<slot, E> && detail::one_moves_safely<slot, E> &&
+                 (!std::is_const_v<T>) && std::is_move_assignable_v<slot> &&
+                 std::is_move_assignable_v<E>
+    {
+        return other.has_value_ ? assign_value(std::move(other.value_))
+                                : assign_error(std::move(other.error_));
+    }
+    template <detail::value_for<expected, T> From = slot>
+        requires std::is_assignable_v<lvalue, From> &&
+                 (std::is_nothrow_constructible_v<T, From> || detail::one_moves_safely<slot, E>)
+    constexpr expected& operator=(From&& from) {
+        return assign_value(std::forward<From>(from));
+    }
+    template <class G>
+        requires std::is_constructible_v<E, G> && std::is_assignable_v<E&, G> &&
+                 (std::is_nothrow_constructible_v<E, G> || detail::one_moves_safely<slot, E>)
+    constexpr expected& operator=(unexpected<G> failure) {
+        return assign_error(std::move(failure).error());
+    }
+
+    template <class... Args>
+        requires std::is_nothrow_constructible_v<slot, Args...>
+    constexpr lvalue emplace(Args&&... args) noexcept {
+        destroy();
+        std::construct_at(std::addressof(value_), std::forward<Args>(args)...);
+        has_value_ = true;
+        return **this;
+    }
+    template <class U, class... Args>
+        requires std::is_nothrow_constructible_v<slot, std::initializer_list<U>&, Args...>
+    constexpr lvalue emplace(std::initializer_list<U> list, Args&&... args) noexcept {
+        return emplace<std::initializer_list<U>&>(list, std::forward<Args>(args)...);
+    }
+
+    constexpr void swap(expected& other) noexcept(std::is_nothrow_move_assignable_v<expected>) {
+        std::swap(*this, other);
+    }
+    friend constexpr void swap(expected& a,
+                               expected& b) noexcept(std::is_nothrow_move_assignable_v<expected>)
+        requires detail::both_move<slot, E>
+    {
+        a.swap(b);
+    }
+
+    [[nodiscard]] constexpr bool has_value() const noexcept { return has_value_; }
+    constexpr explicit operator bool() const noexcept { return has_value_; }
+
+    constexpr T* operator->() noexcept { return std::addressof(value_); }
+    constexpr const T* operator->() const noexcept { return std::addressof(value_); }
+
+    constexpr lvalue operator*() & noexcept { return static_cast<lvalue>(value_); }
+    constexpr const_lvalue operator*() const& noexcept { return static_cast<const_lvalue>(value_); }
+    constexpr rvalue operator*() && noexcept { return static_cast<rvalue>(value_); }
+    constexpr const_rvalue operator*() const&& noexcept {
+        return static_cast<const_rvalue>(value_);
+    }
+
+    constexpr lvalue value() & {
+        if (!has_value_) detail::throw_bad_access(error_);
+        return static_cast<lvalue>(value_);
+    }
+    constexpr const_lvalue value() const& {
+        if (!has_value_) detail::throw_bad_access(error_);
+        return static_cast<const_lvalue>(value_);
+    }
+    constexpr rvalue value() && {
+        if (!has_value_) detail::throw_bad_access(std::move(error_));
+        return static_cast<rvalue>(value_);
+    }
+    constexpr const_rvalue value() const&& { return static_cast<const_rvalue>(value()); }
+
+    [[nodiscard]] constexpr E& error() & noexcept { return error_; }
+    [[nodiscard]] constexpr const E& error() const& noexcept { return error_; }
+    [[nodiscard]] constexpr E&& error() && noexcept { return std::move(error_); }
+    [[nodiscard]] constexpr const E&& error() const&& noexcept { return std::move(error_); }
+
+    template <class U = slot>
+    [[nodiscard]] constexpr slot value_or(U&& other) const& {
+        return has_value_ ? value_ : static_cast<slot>(std::forward<U>(other));
+    }
+    template <class U = slot>
+    [[nodiscard]] constexpr slot value_or(U&& other) && {
+        return has_value_ ? std::move(value_) : static_cast<slot>(std::forward<U>(other));
+    }
+    template <class G = E>
+    [[nodiscard]] constexpr E error_or(G&& other) const& {
+        return has_value_ ? static_cast<E>(std::forward<G>(other)) : error_;
+    }
+    template <class G = E>
+    [[nodiscard]] constexpr E error_or(G&& other) && {
+        return has_value_ ? static_cast<E>(std::forward<G>(other)) : std::move(error_);
+    }
+
+    template <class F>
+    constexpr auto and_then(F&& f) & {
+        return and_then_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto and_then(F&& f) const& {
+        return and_then_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto and_then(F&& f) && {
+        return and_then_of(std::move(*this), std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto and_then(F&& f) const&& {
+        return and_then_of(std::move(*this), std::forward<F>(f));
+    }
+
+    template <class F>
+    constexpr auto or_else(F&& f) & {
+        return or_else_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto or_else(F&& f) const& {
+        return or_else_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto or_else(F&& f) && {
+        return or_else_of(std::move(*this), std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto or_else(F&& f) const&& {
+        return or_else_of(std::move(*this), std::forward<F>(f));
+    }
+
+    template <class F>
+    constexpr auto transform(F&& f) & {
+        return transform_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto transform(F&& f) const& {
+        return transform_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto transform(F&& f) && {
+        return transform_of(std::move(*this), std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto transform(F&& f) const&& {
+        return transform_of(std::move(*this), std::forward<F>(f));
+    }
+
+    template <class F>
+    constexpr auto transform_error(F&& f) & {
+        return transform_error_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto transform_error(F&& f) const& {
+        return transform_error_of(*this, std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto transform_error(F&& f) && {
+        return transform_error_of(std::move(*this), std::forward<F>(f));
+    }
+    template <class F>
+    constexpr auto transform_error(F&& f) const&& {
+        return transform_error_of(std::move(*this), std::forward<F>(f));
+    }
+
+    template <class U, class G>
+        requires(std::is_void_v<T> == std::is_void_v<U>)
+    constexpr bool operator==(const expected<U, G>& other) const {
+        if (has_value_ != other.has_value_) return false;
+        return has_value_ ? value_ == other.value_ : error_ == other.error_;
+    }
+    template <class U>
+        requires(!std::is_void_v<T> && !detail::is_expected_type<U>)
+    constexpr bool operator==(const U& other) const {
+        return has_value_ && value_ == other;
+    }
+    template <class G>
+    constexpr bool operator==(const unexpected<G>& failure) const {
+        return !has_value_ && error_ == failure.error();
+    }
+
+private:
+    template <class, class>
+    friend class expected;
+
+    template <class Other>
+    constexpr void construct_from(Other&& other) {
+        if (has_value_)
+            std::construct_at(std::addressof(value_), std::forward<Other>(other).value_);
+        else
+            std::construct_at(std::addressof(error_), std::forward<Other>(other).error_);
+    }
+    constexpr void destroy() noexcept {
+        if (has_value_)
+            value_.~slot();
+        else
+            error_.~E();
+    }
+    template <class From>
+    constexpr expected& assign_value(From&& from) {
+        if (has_value_)
+            value_ = std::forward<From>(from);
+        else
+            detail::switch_member(value_, error_, std::forward<From>(from));
+        has_value_ = true;
+        return *this;
+    }
+    template <class From>
+    constexpr expected& assign_error(From&& from) {
+        if (has_value_)
+            detail::switch_member(error_, value_, std::forward<From>(from));
+        else
+            error_ = std::forward<From>(from);
+        has_value_ = false;
+        return *this;
+    }
+
+    template <class Self, class F>
+    static constexpr decltype(auto) call_with_value(Self&& self, F&& f) {
+        if constexpr (std::is_void_v<T>)
+            return std::forward<F>(f)();
+        else
+            return std::apply(std::forward<F>(f), std::forward_as_tuple(*std::forward<Self>(self)));
+    }
+    template <class Self, class F>
+    static constexpr decltype(auto) call_with_error(Self&& self, F&& f) {
+        return std::apply(std::forward<F>(f),
+                          std::forward_as_tuple(std::forward<Self>(self).error_));
+    }
+    template <class Self, class F>
+    using after_value =
+        std::remove_cvref_t<decltype(call_with_value(std::declval<Self>(), std::declval<F>()))>;
+    template <class Self, class F>
+    using after_error =
+        std::remove_cvref_t<decltype(call_with_error(std::declval<Self>(), std::declval<F>()))>;
+
+    template <class Self, class F>
+    static constexpr auto and_then_of(Self&& self, F&& f) {
+        if (self.has_value_) return call_with_value(std::forward<Self>(self), std::forward<F>(f));
+        return after_value<Self, F>(unexpect, std::forward<Self>(self).error_);
+    }
+    template <class Self, class F>
+    static constexpr auto or_else_of(Self&& self, F&& f) {
+        if (!self.has_value_) return call_with_error(std::forward<Self>(self), std::forward<F>(f));
+        return after_error<Self, F>(std::in_place, std::forward<Self>(self).value_);
+    }
+    template <class Self, class F>
+    static constexpr auto transform_of(Self&& self, F&& f) {
+        using result = expected<after_value<Self, F>, E>;
+        if (!self.has_value_) return result(unexpect, std::forward<Self>(self).error_);
+        if constexpr (std::is_void_v<after_value<Self, F>>) {
+            call_with_value(std::forward<Self>(self), std::forward<F>(f));
+            return result();
+        } else {
+            return result(std::in_place,
+                          call_with_value(std::forward<Self>(self), std::forward<F>(f)));
+        }
+    }
+    template <class Self, class F>
+    static constexpr auto transform_error_of(Self&& self, F&& f) {
+        using result = expected<T, after_error<Self, F>>;
+        if (self.has_value_) return result(std::in_place, std::forward<Self>(self).value_);
+        return result(unexpect, call_with_error(std::forward<Self>(self), std::forward<F>(f)));
+    }
+
+    union {
+        slot value_;
+        E error_;
+    };
+    bool has_value_;
+};
+
+}
+#endif
+
+// <coterie/core/expected.hpp>
+#if COTERIE_HAS_STD_EXPECTED
 #include <expected>
 
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+using std::bad_expected_access;
+using std::expected;
+using std::unexpect;
+using std::unexpect_t;
+using std::unexpected;
+
+}
+#endif
+
 // <coterie/core/error.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class E>
 concept described_enum = std::is_enum_v<E> && requires(E e) {
@@ -230,7 +843,7 @@ constexpr void parse_error::append_to(Out& out) const {
 }
 
 // <coterie/core/text.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T>
 concept bounded_text = requires(const T& x, std::span<char, T::max_text_size> out) {
@@ -266,7 +879,7 @@ template <text_form T>
 }
 
 // <coterie/core/clock.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 using wall_time = std::chrono::sys_time<std::chrono::nanoseconds>;
 
@@ -455,7 +1068,7 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 }
 
 // <coterie/causality/bounded_clock.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 enum class clock_status : std::uint8_t {
     unknown,
@@ -777,7 +1390,7 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 #include <optional>
 
 // <coterie/causality/error.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 enum class causality_errc : std::uint8_t {
 
@@ -806,12 +1419,24 @@ inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
 #include <cstring>
 
 // <coterie/core/detail/bits.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <std::unsigned_integral T>
+[[nodiscard]] constexpr T byteswap(T value) noexcept {
+#ifdef __GNUC__
+    if constexpr (sizeof(T) == 8) return __builtin_bswap64(value);
+    if constexpr (sizeof(T) == 4) return __builtin_bswap32(value);
+#endif
+    T reversed = 0;
+    for (std::size_t i = 0; i < sizeof(T); ++i)
+        reversed = static_cast<T>(reversed << 8 | (value >> (8 * i) & 0xFF));
+    return reversed;
+}
 
 template <std::unsigned_integral T, std::endian Order>
 [[nodiscard]] constexpr T load(const std::byte* from) noexcept {
     T value = 0;
-    if consteval {
+    if (std::is_constant_evaluated()) {
         for (std::size_t i = 0; i < sizeof(T); ++i) {
             const std::size_t at = Order == std::endian::big ? i : sizeof(T) - 1 - i;
             value = static_cast<T>(static_cast<std::uint64_t>(value) << 8 |
@@ -819,20 +1444,20 @@ template <std::unsigned_integral T, std::endian Order>
         }
     } else {
         std::memcpy(&value, from, sizeof(T));
-        if constexpr (Order != std::endian::native) value = std::byteswap(value);
+        if constexpr (Order != std::endian::native) value = byteswap(value);
     }
     return value;
 }
 
 template <std::endian Order, std::unsigned_integral T>
 constexpr void store(T value, std::byte* to) noexcept {
-    if consteval {
+    if (std::is_constant_evaluated()) {
         for (std::size_t i = 0; i < sizeof(T); ++i) {
             const std::size_t at = Order == std::endian::big ? sizeof(T) - 1 - i : i;
             to[at] = static_cast<std::byte>(static_cast<std::uint64_t>(value) >> (8 * i) & 0xFF);
         }
     } else {
-        if constexpr (Order != std::endian::native) value = std::byteswap(value);
+        if constexpr (Order != std::endian::native) value = byteswap(value);
         std::memcpy(to, &value, sizeof(T));
     }
 }
@@ -873,7 +1498,7 @@ struct product128 {
 }
 
 // <coterie/core/hashable.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T>
 concept hashable = std::equality_comparable<T> && requires(const T& x) {
@@ -883,7 +1508,7 @@ concept hashable = std::equality_comparable<T> && requires(const T& x) {
 }
 
 // <coterie/causality/replica_id.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <class R>
 concept replica_name = std::regular<R> && std::totally_ordered<R> && hashable<R>;
@@ -929,7 +1554,7 @@ struct std::hash<coterie::causality::replica_id> {
 };
 
 // <coterie/causality/dot.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <replica_name Replica = replica_id>
 struct dot {
@@ -960,7 +1585,7 @@ struct std::hash<coterie::causality::dot<Replica>> {
 };
 
 // <coterie/causality/detail/counters_x86.hpp>
-namespace coterie::inline v0::causality::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 struct counters_order {
     bool any_less = false;
@@ -1103,7 +1728,7 @@ inline void raise_counters(std::uint64_t* mine, const std::uint64_t* theirs,
 #include <new>
 
 // <coterie/core/detail/small_vector.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T, std::size_t Inline>
 class small_vector {
@@ -1277,7 +1902,7 @@ private:
 }
 
 // <coterie/core/decode_error.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class decode_errc : std::uint8_t {
 
@@ -1361,7 +1986,7 @@ namespace detail {
 }
 
 // <coterie/core/detail/wire_word.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct wire_access;
 
@@ -1377,7 +2002,7 @@ concept wire_integer =
 }
 
 // <coterie/core/reader.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 namespace detail {
 class layout_search;
@@ -1417,7 +2042,7 @@ public:
     constexpr std::vector<T> fixed_column();
 
     template <class T>
-    constexpr std::expected<T, decode_error> read();
+    constexpr expected<T, decode_error> read();
 
     template <std::default_initializable T>
     constexpr T value();
@@ -1426,10 +2051,10 @@ public:
 
     [[nodiscard]] constexpr decode_error error() const noexcept;
 
-    constexpr std::unexpected<decode_error> fail(decode_errc code) noexcept;
+    constexpr unexpected<decode_error> fail(decode_errc code) noexcept;
 
     template <class T>
-    constexpr std::expected<std::remove_cvref_t<T>, decode_error> result(T&& value) const;
+    constexpr expected<std::remove_cvref_t<T>, decode_error> result(T&& value) const;
 
     constexpr bool finish() noexcept;
 
@@ -1450,7 +2075,7 @@ private:
     friend struct detail::wire_access;
 
     template <class T, bool InPlace>
-    constexpr std::expected<T, decode_error> read_with_codec();
+    constexpr expected<T, decode_error> read_with_codec();
 
     constexpr std::uint64_t long_varint() noexcept;
     constexpr void set_error(decode_errc code, std::size_t offset) noexcept;
@@ -1493,9 +2118,9 @@ constexpr decode_error reader::error() const noexcept {
     return error_;
 }
 
-constexpr std::unexpected<decode_error> reader::fail(decode_errc code) noexcept {
+constexpr unexpected<decode_error> reader::fail(decode_errc code) noexcept {
     set_error(code, last_);
-    return std::unexpected(error_);
+    return unexpected(error_);
 }
 
 constexpr bool reader::finish() noexcept {
@@ -1504,8 +2129,8 @@ constexpr bool reader::finish() noexcept {
 }
 
 template <class T>
-constexpr std::expected<std::remove_cvref_t<T>, decode_error> reader::result(T&& value) const {
-    if (failed_) return std::unexpected(error_);
+constexpr expected<std::remove_cvref_t<T>, decode_error> reader::result(T&& value) const {
+    if (failed_) return unexpected(error_);
     return std::forward<T>(value);
 }
 
@@ -1637,10 +2262,10 @@ constexpr std::vector<T> reader::fixed_column() {
 }
 
 template <class T>
-constexpr std::expected<T, decode_error> reader::read() {
+constexpr expected<T, decode_error> reader::read() {
     if (depth_ >= limits_.max_depth) set_error(decode_errc::limit_exceeded, offset_);
-    if (failed_) return std::unexpected(error_);
-    if consteval {
+    if (failed_) return unexpected(error_);
+    if (std::is_constant_evaluated()) {
         return read_with_codec<T, false>();
     } else {
         return read_with_codec<T, true>();
@@ -1648,13 +2273,13 @@ constexpr std::expected<T, decode_error> reader::read() {
 }
 
 template <class T, bool InPlace>
-constexpr std::expected<T, decode_error> reader::read_with_codec() {
+constexpr expected<T, decode_error> reader::read_with_codec() {
     ++depth_;
     auto x = codec<T>::decode(*this);
     --depth_;
 
     if (!x.has_value()) set_error(x.error().code, x.error().offset);
-    if (failed_) x = std::unexpected(error_);
+    if (failed_) x = unexpected(error_);
     if constexpr (InPlace) {
         return x;
     } else {
@@ -1672,7 +2297,7 @@ constexpr T reader::value() {
 }
 
 // <coterie/core/detail/layout_search.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class layout_search {
 public:
@@ -1752,12 +2377,12 @@ private:
 }
 
 template <class T>
-constexpr std::expected<T, decode_error> read_to_end(reader& r) {
+constexpr expected<T, decode_error> read_to_end(reader& r) {
     for (layout_search search(r);;) {
         auto x = r.read<T>();
         (void)r.finish();
         if (!search.is_settled()) continue;
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         return x;
     }
 }
@@ -1765,7 +2390,7 @@ constexpr std::expected<T, decode_error> read_to_end(reader& r) {
 }
 
 // <coterie/core/nothing.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct nothing {
     friend constexpr auto operator<=>(const nothing&, const nothing&) = default;
@@ -1774,7 +2399,7 @@ struct nothing {
 }
 
 // <coterie/core/writer.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 class writer {
 public:
@@ -1870,7 +2495,7 @@ constexpr void writer::bytes(std::span<const std::byte> bytes) {
 
 constexpr void writer::string(std::string_view text) {
     varint(text.size());
-    if consteval {
+    if (std::is_constant_evaluated()) {
         for (const char c : text) out_->push_back(static_cast<std::byte>(c));
     } else {
         raw(std::as_bytes(std::span(text)));
@@ -1897,7 +2522,7 @@ constexpr void writer::fixed_column(std::span<const T> values) {
 }
 
 // <coterie/core/codec.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T>
 struct codec;
@@ -1905,7 +2530,7 @@ struct codec;
 template <class T>
 concept encodable = requires(writer& w, reader& r, const T& x) {
     codec<T>::encode(w, x);
-    { codec<T>::decode(r) } -> std::same_as<std::expected<T, decode_error>>;
+    { codec<T>::decode(r) } -> std::same_as<expected<T, decode_error>>;
 };
 
 template <class T>
@@ -1925,21 +2550,21 @@ template <encodable T>
 }
 
 template <encodable T>
-[[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                              const decode_limits& limits = {});
+[[nodiscard]] constexpr expected<T, decode_error> decode(std::span<const std::byte> input,
+                                                         const decode_limits& limits = {});
 
 template <encodable T>
-[[nodiscard]] constexpr std::expected<std::vector<std::byte>, decode_error> try_encode(
+[[nodiscard]] constexpr expected<std::vector<std::byte>, decode_error> try_encode(
     const T& x, const decode_limits& limits = {}) {
     std::vector<std::byte> bytes = coterie::encode(x);
     const auto back = coterie::decode<T>(bytes, limits);
-    if (!back.has_value()) return std::unexpected(back.error());
+    if (!back.has_value()) return unexpected(back.error());
     return bytes;
 }
 
 template <encodable T>
-constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                const decode_limits& limits) {
+constexpr expected<T, decode_error> decode(std::span<const std::byte> input,
+                                           const decode_limits& limits) {
     reader r(input, limits);
     return detail::read_to_end<T>(r);
 }
@@ -2010,7 +2635,7 @@ struct codec<T> {
             w.varint(x);
         }
     }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
+    static constexpr expected<T, decode_error> decode(reader& r) {
         if constexpr (sizeof(T) == 1) {
             return r.result(static_cast<T>(r.fixed<std::uint8_t>()));
         } else if constexpr (std::signed_integral<T>) {
@@ -2028,7 +2653,7 @@ struct codec<T> {
 template <>
 struct codec<bool> {
     static constexpr void encode(writer& w, bool x) { w.boolean(x); }
-    static constexpr std::expected<bool, decode_error> decode(reader& r) {
+    static constexpr expected<bool, decode_error> decode(reader& r) {
         return r.result(r.boolean());
     }
 };
@@ -2036,7 +2661,7 @@ struct codec<bool> {
 template <>
 struct codec<nothing> {
     static constexpr void encode(writer&, const nothing&) {}
-    static constexpr std::expected<nothing, decode_error> decode(reader& r) {
+    static constexpr expected<nothing, decode_error> decode(reader& r) {
         return r.result(nothing{});
     }
 };
@@ -2044,9 +2669,9 @@ struct codec<nothing> {
 template <>
 struct codec<std::string> {
     static constexpr void encode(writer& w, const std::string& x) { w.string(x); }
-    static std::expected<std::string, decode_error> decode(reader& r) {
+    static expected<std::string, decode_error> decode(reader& r) {
         const std::string_view text = r.string();
-        if (!r.count_memory(text.size() + 1, 1)) return std::unexpected(r.error());
+        if (!r.count_memory(text.size() + 1, 1)) return unexpected(r.error());
         return std::string(text);
     }
 };
@@ -2057,14 +2682,14 @@ struct codec<std::vector<T>> {
         w.varint(x.size());
         for (const auto& element : x) detail::encode_element<T>(w, element);
     }
-    static constexpr std::expected<std::vector<T>, decode_error> decode(reader& r) {
+    static constexpr expected<std::vector<T>, decode_error> decode(reader& r) {
         const std::size_t size = detail::decode_count(r);
         std::vector<T> x;
         x.reserve(r.reservable(size, sizeof(T)));
         for (std::size_t i = 0; i < size; ++i) {
             const std::size_t begin = r.offset();
             auto element = r.read<T>();
-            if (!element.has_value()) return std::unexpected(element.error());
+            if (!element.has_value()) return unexpected(element.error());
             if (r.offset() == begin && !detail::decode_no_bytes(r)) break;
             if constexpr (!std::is_nothrow_move_constructible_v<T>) {
 
@@ -2086,7 +2711,7 @@ struct codec<std::array<T, N>> {
     static constexpr void encode(writer& w, const std::array<T, N>& x) {
         for (const T& element : x) codec<T>::encode(w, element);
     }
-    static constexpr std::expected<std::array<T, N>, decode_error> decode(reader& r) {
+    static constexpr expected<std::array<T, N>, decode_error> decode(reader& r) {
         std::array<T, N> x{};
         for (T& element : x) element = r.value<T>();
         return r.result(std::move(x));
@@ -2099,11 +2724,11 @@ struct codec<std::pair<A, B>> {
         codec<A>::encode(w, x.first);
         codec<B>::encode(w, x.second);
     }
-    static constexpr std::expected<std::pair<A, B>, decode_error> decode(reader& r) {
+    static constexpr expected<std::pair<A, B>, decode_error> decode(reader& r) {
         auto first = r.read<A>();
-        if (!first.has_value()) return std::unexpected(first.error());
+        if (!first.has_value()) return unexpected(first.error());
         auto second = r.read<B>();
-        if (!second.has_value()) return std::unexpected(second.error());
+        if (!second.has_value()) return unexpected(second.error());
         return std::pair<A, B>(*std::move(first), *std::move(second));
     }
 };
@@ -2114,10 +2739,10 @@ struct codec<std::optional<T>> {
         w.boolean(x.has_value());
         if (x.has_value()) codec<T>::encode(w, *x);
     }
-    static constexpr std::expected<std::optional<T>, decode_error> decode(reader& r) {
+    static constexpr expected<std::optional<T>, decode_error> decode(reader& r) {
         if (!r.boolean()) return r.result(std::optional<T>());
         auto x = r.read<T>();
-        if (!x.has_value()) return std::unexpected(x.error());
+        if (!x.has_value()) return unexpected(x.error());
         return std::optional<T>(*std::move(x));
     }
 };
@@ -2128,9 +2753,9 @@ struct codec<T> {
         std::tuple_size_v<decltype(std::declval<const T&>().bytes())>;
 
     static constexpr void encode(writer& w, const T& x) { w.raw(x.bytes()); }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
+    static constexpr expected<T, decode_error> decode(reader& r) {
         const auto view = r.raw(size);
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         auto x = T::from_bytes(view.template first<size>());
         if constexpr (std::same_as<decltype(x), T>) {
             return x;
@@ -2148,7 +2773,7 @@ constexpr std::vector<std::uint64_t> reader::varint_column() {
 }
 
 // <coterie/causality/detail/counter_table.hpp>
-namespace coterie::inline v0::causality::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 template <class Replica, std::size_t Inline = 0>
     requires std::regular<Replica> && std::totally_ordered<Replica>
@@ -2262,10 +2887,10 @@ public:
         for (const std::uint64_t c : counters_) w.varint(c);
     }
 
-    static std::expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
+    static expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
         requires encodable<Replica>
     {
-        std::expected<counter_table, decode_error> result;
+        expected<counter_table, decode_error> result;
         counter_table& table = *result;
         const std::size_t size = r.count();
         if (size > table.replicas_.capacity())
@@ -2285,7 +2910,7 @@ public:
             if (r.ok() && counter > most) r.fail(decode_errc::limit_exceeded);
             table.counters_.push_back(counter);
         }
-        if (!r.ok()) result = std::unexpected(r.error());
+        if (!r.ok()) result = unexpected(r.error());
         return result;
     }
 
@@ -2406,7 +3031,7 @@ private:
 }
 
 // <coterie/core/detail/cursor_iterator.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Cursor>
 class cursor_iterator {
@@ -2449,7 +3074,7 @@ private:
 }
 
 // <coterie/causality/version_vector.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <replica_name Replica = replica_id>
 class version_vector {
@@ -2520,9 +3145,9 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
     using vector = causality::version_vector<Replica>;
 
     static void encode(writer& w, const vector& v) { v.seen_.encode(w); }
-    static std::expected<vector, decode_error> decode(reader& r) {
+    static expected<vector, decode_error> decode(reader& r) {
         auto table = causality::detail::counter_table<Replica>::decode(r, causality::max_counter);
-        if (!table.has_value()) return std::unexpected(table.error());
+        if (!table.has_value()) return unexpected(table.error());
         vector v;
         v.seen_ = std::move(*table);
         return v;
@@ -2534,7 +3159,7 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
 #include <atomic>
 #endif
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class owner_count {
 public:
@@ -2622,7 +3247,7 @@ private:
 }
 
 // <coterie/causality/causal_context.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <replica_name Replica = replica_id>
 struct dot_range {
@@ -2663,9 +3288,9 @@ public:
 
     void merge(const causal_context& other);
 
-    [[nodiscard]] std::expected<dot<Replica>, causality_errc> next(const Replica& r) const {
+    [[nodiscard]] expected<dot<Replica>, causality_errc> next(const Replica& r) const {
         const std::uint64_t last = last_of(r);
-        if (last >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        if (last >= max_counter) return unexpected(causality_errc::counter_exhausted);
         return dot<Replica>{r, last + 1};
     }
 
@@ -2918,8 +3543,8 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
         }
     }
 
-    static std::expected<context, decode_error> decode(reader& r) {
-        std::expected<context, decode_error> result;
+    static expected<context, decode_error> decode(reader& r) {
+        expected<context, decode_error> result;
         auto& c = result->own_;
         c.seen = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
@@ -2941,13 +3566,13 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
                 r.fail(decode_errc::limit_exceeded);
             c.cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
-        if (!r.ok()) result = std::unexpected(r.error());
+        if (!r.ok()) result = unexpected(r.error());
         return result;
     }
 };
 
 // <coterie/causality/clock_error.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 enum class clock_errc : std::uint8_t {
 
@@ -3000,7 +3625,7 @@ struct clock_error {
 #include <iterator>
 
 // <coterie/core/detail/same_value.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 struct encoding;
@@ -3051,7 +3676,7 @@ template <class T>
 }
 
 // <coterie/causality/dotted_version_vector_set.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <std::regular Value, replica_name Replica = replica_id>
 class dotted_version_vector_set {
@@ -3061,12 +3686,12 @@ public:
 
     using context_type = version_vector<Replica>;
 
-    std::expected<dot<Replica>, causality_errc> put(const context_type& context, Value value,
-                                                    const Replica& r) {
+    expected<dot<Replica>, causality_errc> put(const context_type& context, Value value,
+                                               const Replica& r) {
         const auto own = place_of(r);
         const bool is_there = own != servers_.end() && own->replica == r;
         const std::uint64_t last = std::max(is_there ? own->counter : 0, context.at(r));
-        if (last >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        if (last >= max_counter) return unexpected(causality_errc::counter_exhausted);
 
         server written{r, last + 1, {}};
         written.values.push_back(std::move(value));
@@ -3219,7 +3844,7 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
         }
     }
 
-    static std::expected<set, decode_error> decode(reader& r) {
+    static expected<set, decode_error> decode(reader& r) {
         set x;
         const std::size_t size = r.count(2);
         x.servers_.reserve(r.reservable(size, sizeof(typename set::server)));
@@ -3241,7 +3866,7 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
 #include <ratio>
 
 // <coterie/causality/hybrid_timestamp.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 class hybrid_timestamp {
 public:
@@ -3252,7 +3877,7 @@ public:
 
     constexpr hybrid_timestamp() = default;
 
-    [[nodiscard]] static constexpr std::expected<hybrid_timestamp, clock_errc> compose(
+    [[nodiscard]] static constexpr expected<hybrid_timestamp, clock_errc> compose(
         sys_milliseconds physical, std::uint16_t logical) noexcept;
 
     [[nodiscard]] static constexpr hybrid_timestamp from_word(std::uint64_t word) noexcept {
@@ -3276,7 +3901,7 @@ public:
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
     [[nodiscard]] constexpr std::string to_string() const;
 
-    [[nodiscard]] static constexpr std::expected<hybrid_timestamp, parse_error> parse(
+    [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse(
         std::string_view text) noexcept;
 
     [[nodiscard]] constexpr std::size_t hash() const noexcept {
@@ -3291,12 +3916,12 @@ private:
     std::uint64_t word_ = 0;
 };
 
-constexpr std::expected<hybrid_timestamp, clock_errc> hybrid_timestamp::compose(
+constexpr expected<hybrid_timestamp, clock_errc> hybrid_timestamp::compose(
     sys_milliseconds physical, std::uint16_t logical) noexcept {
     const std::int64_t count = physical.time_since_epoch().count();
-    if (count < 0) return std::unexpected(clock_errc::before_epoch);
+    if (count < 0) return unexpected(clock_errc::before_epoch);
     const auto ms = static_cast<std::uint64_t>(count);
-    if (ms > max_physical) return std::unexpected(clock_errc::time_exhausted);
+    if (ms > max_physical) return unexpected(clock_errc::time_exhausted);
     return hybrid_timestamp(ms << 16 | logical);
 }
 
@@ -3357,15 +3982,15 @@ constexpr char* hybrid_timestamp::to_chars(std::span<char, max_text_size> out) c
     return sink.end;
 }
 
-constexpr std::expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
+constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
     std::string_view text) noexcept {
     if (text.size() > max_text_size) {
-        return std::unexpected(parse_error{parse_errc::wrong_length, max_text_size});
+        return unexpected(parse_error{parse_errc::wrong_length, max_text_size});
     }
     detail::decimal_parts parts{text};
     const std::uint64_t physical = parts.number(max_physical, ',');
     const std::uint64_t logical = parts.number(0xFFFF, '\0');
-    if (parts.error.has_value()) return std::unexpected(*parts.error);
+    if (parts.error.has_value()) return unexpected(*parts.error);
     return hybrid_timestamp(physical << 16 | logical);
 }
 
@@ -3384,7 +4009,7 @@ struct std::hash<coterie::causality::hybrid_timestamp> {
 };
 
 // <coterie/core/high_water_mark.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class mark_errc : std::uint8_t {
 
@@ -3406,23 +4031,21 @@ enum class mark_errc : std::uint8_t {
 
 template <class M>
 concept high_water_mark = requires(std::remove_reference_t<M>& mark, sys_milliseconds t) {
-    { mark.load() } -> std::same_as<std::expected<sys_milliseconds, mark_errc>>;
-    { mark.store(t) } -> std::same_as<std::expected<void, mark_errc>>;
+    { mark.load() } -> std::same_as<expected<sys_milliseconds, mark_errc>>;
+    { mark.store(t) } -> std::same_as<expected<void, mark_errc>>;
 };
 
 struct no_mark {
-    static std::expected<sys_milliseconds, mark_errc> load() noexcept {
-        return sys_milliseconds::min();
-    }
-    static std::expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
+    static expected<sys_milliseconds, mark_errc> load() noexcept { return sys_milliseconds::min(); }
+    static expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
 };
 
 class memory_mark {
 public:
 
-    [[nodiscard]] std::expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
+    [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
 
-    std::expected<void, mark_errc> store(sys_milliseconds t) noexcept {
+    expected<void, mark_errc> store(sys_milliseconds t) noexcept {
         t_ = t;
         ++stores_;
         return {};
@@ -3438,7 +4061,7 @@ private:
 }
 
 // <coterie/causality/detail/hybrid_rules.hpp>
-namespace coterie::inline v0::causality::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 class hybrid_rules {
 public:
@@ -3467,11 +4090,11 @@ public:
     }
 
     template <class Duration>
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_error> next(
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_error> next(
         std::uint64_t last, hybrid_timestamp remote,
         std::chrono::sys_time<Duration> now) const noexcept {
         const auto physical = milliseconds_of(now);
-        if (!physical.has_value()) return std::unexpected(clock_error{physical.error()});
+        if (!physical.has_value()) return unexpected(clock_error{physical.error()});
         const std::uint64_t there = remote.word() >> 16;
         if (is_too_far(there, *physical)) {
             return refuse(clock_errc::remote_too_far_ahead, there - *physical);
@@ -3481,7 +4104,7 @@ public:
         const std::uint64_t clock = *physical << 16;
         if (clock > seen) return clock;
         if (seen == ~std::uint64_t{0}) {
-            return std::unexpected(clock_error{clock_errc::time_exhausted});
+            return unexpected(clock_error{clock_errc::time_exhausted});
         }
         const std::uint64_t word = seen + 1;
         const bool has_carried = (word & logical_mask) == 0;
@@ -3498,12 +4121,11 @@ public:
         std::uint64_t mark;
     };
 
-    static constexpr std::expected<beginning, clock_error> begin_at(
-        sys_milliseconds mark) noexcept {
+    static constexpr expected<beginning, clock_error> begin_at(sys_milliseconds mark) noexcept {
         const std::int64_t count = mark.time_since_epoch().count();
         const std::uint64_t ms = count < 1 ? 1 : static_cast<std::uint64_t>(count);
         if (ms > hybrid_timestamp::max_physical) {
-            return std::unexpected(clock_error{clock_errc::time_exhausted});
+            return unexpected(clock_error{clock_errc::time_exhausted});
         }
         return beginning{(ms - 1) << 16 | logical_mask, ms};
     }
@@ -3539,27 +4161,26 @@ private:
         return ms > clock && ms - clock > max_offset_;
     }
 
-    static constexpr std::unexpected<clock_error> refuse(clock_errc code,
-                                                         std::uint64_t ahead) noexcept {
-        return std::unexpected(
+    static constexpr unexpected<clock_error> refuse(clock_errc code, std::uint64_t ahead) noexcept {
+        return unexpected(
             clock_error{code, std::chrono::milliseconds(static_cast<std::int64_t>(ahead))});
     }
 
     template <class Duration>
-    static constexpr std::expected<std::uint64_t, clock_errc> milliseconds_of(
+    static constexpr expected<std::uint64_t, clock_errc> milliseconds_of(
         std::chrono::sys_time<Duration> now) noexcept {
         using std::chrono::milliseconds;
         constexpr milliseconds last(static_cast<std::int64_t>(hybrid_timestamp::max_physical));
         const Duration since = now.time_since_epoch();
-        if (since < Duration::zero()) return std::unexpected(clock_errc::before_epoch);
+        if (since < Duration::zero()) return unexpected(clock_errc::before_epoch);
         if constexpr (std::ratio_greater_v<typename Duration::period, std::milli>) {
 
             if (since > std::chrono::floor<Duration>(last)) {
-                return std::unexpected(clock_errc::time_exhausted);
+                return unexpected(clock_errc::time_exhausted);
             }
         }
         const auto ms = std::chrono::duration_cast<milliseconds>(since);
-        if (ms > last) return std::unexpected(clock_errc::time_exhausted);
+        if (ms > last) return unexpected(clock_errc::time_exhausted);
         return static_cast<std::uint64_t>(ms.count());
     }
 
@@ -3574,7 +4195,7 @@ inline constexpr bool keeps_mark = !std::is_same_v<std::remove_cvref_t<Mark>, no
 }
 
 // <coterie/core/detail/checked.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Options>
 [[nodiscard]] constexpr Options& checked(Options& options) {
@@ -3585,7 +4206,7 @@ template <class Options>
 }
 
 // <coterie/core/detail/sharing.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 class plain_cell {
@@ -3684,7 +4305,7 @@ struct shared_by_threads {
 }
 
 // <coterie/causality/hybrid_logical_clock.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 struct hybrid_clock_options {
 
@@ -3722,34 +4343,33 @@ public:
     hybrid_logical_clock(const hybrid_logical_clock&) = delete;
     hybrid_logical_clock& operator=(const hybrid_logical_clock&) = delete;
 
-    [[nodiscard]] constexpr std::expected<hybrid_timestamp, clock_error> now() {
+    [[nodiscard]] constexpr expected<hybrid_timestamp, clock_error> now() {
         const auto now = clock_.now();
         if (detail::hybrid_rules::goes_on(last_, now)) [[likely]]
             return hybrid_timestamp::from_word(++last_);
         return issue(hybrid_timestamp(), now);
     }
 
-    [[nodiscard]] constexpr std::expected<hybrid_timestamp, clock_error> receive(
+    [[nodiscard]] constexpr expected<hybrid_timestamp, clock_error> receive(
         hybrid_timestamp remote) {
         return issue(remote, clock_.now());
     }
 
-    constexpr std::expected<void, clock_error> resume();
+    constexpr expected<void, clock_error> resume();
 
 private:
     template <class Time>
-    constexpr std::expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote,
-                                                                 Time now) {
+    constexpr expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote, Time now) {
         if constexpr (detail::keeps_mark<Mark>) {
             if (broken_.has_value()) [[unlikely]]
-                return std::unexpected(*broken_);
+                return unexpected(*broken_);
         }
         const auto word = rules_.next(last_, remote, now);
         if (!word.has_value()) [[unlikely]]
-            return std::unexpected(word.error());
+            return unexpected(word.error());
         if constexpr (detail::keeps_mark<Mark>) {
             if (!cover(*word >> 16)) [[unlikely]]
-                return std::unexpected(clock_error{clock_errc::mark_failed});
+                return unexpected(clock_error{clock_errc::mark_failed});
         }
         last_ = *word;
         return hybrid_timestamp::from_word(last_);
@@ -3787,7 +4407,7 @@ public:
     atomic_hybrid_logical_clock(const atomic_hybrid_logical_clock&) = delete;
     atomic_hybrid_logical_clock& operator=(const atomic_hybrid_logical_clock&) = delete;
 
-    [[nodiscard]] std::expected<hybrid_timestamp, clock_error> now() {
+    [[nodiscard]] expected<hybrid_timestamp, clock_error> now() {
         std::uint64_t last = last_.load(std::memory_order_acquire);
         const auto now = clock_.now();
         while (detail::hybrid_rules::goes_on(last, now)) [[likely]] {
@@ -3799,18 +4419,18 @@ public:
         return issue(hybrid_timestamp(), last, now);
     }
 
-    [[nodiscard]] std::expected<hybrid_timestamp, clock_error> receive(hybrid_timestamp remote) {
+    [[nodiscard]] expected<hybrid_timestamp, clock_error> receive(hybrid_timestamp remote) {
         const std::uint64_t last = last_.load(std::memory_order_acquire);
         return issue(remote, last, clock_.now());
     }
 
-    std::expected<void, clock_error> resume();
+    expected<void, clock_error> resume();
 
 private:
     template <class Time>
-    std::expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote, std::uint64_t last,
-                                                       Time now);
-    std::expected<void, clock_error> cover(std::uint64_t physical);
+    expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote, std::uint64_t last,
+                                                  Time now);
+    expected<void, clock_error> cover(std::uint64_t physical);
 
     typename Sharing::template cell<std::uint64_t> last_{0};
     detail::hybrid_rules rules_;
@@ -3823,7 +4443,7 @@ private:
 };
 
 template <wall_clock Clock, high_water_mark Mark>
-constexpr std::expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
+constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_ != 0) return {};
         const auto mark = mark_.load();
@@ -3839,14 +4459,14 @@ constexpr std::expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::re
         }
         if (broken_.has_value()) {
             last_ = detail::hybrid_rules::no_word;
-            return std::unexpected(*broken_);
+            return unexpected(*broken_);
         }
     }
     return {};
 }
 
 template <wall_clock Clock, high_water_mark Mark, class Sharing>
-std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
+expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_.load(std::memory_order_relaxed) != 0) return {};
         const auto mark = mark_.load();
@@ -3862,7 +4482,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
         }
         if (broken_.has_value()) {
             last_.store(detail::hybrid_rules::no_word, std::memory_order_relaxed);
-            return std::unexpected(*broken_);
+            return unexpected(*broken_);
         }
     }
     return {};
@@ -3870,18 +4490,17 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
 
 template <wall_clock Clock, high_water_mark Mark, class Sharing>
 template <class Time>
-std::expected<hybrid_timestamp, clock_error>
-atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(hybrid_timestamp remote,
-                                                         std::uint64_t last, Time now) {
+expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(
+    hybrid_timestamp remote, std::uint64_t last, Time now) {
     if constexpr (detail::keeps_mark<Mark>) {
         if (broken_.has_value()) [[unlikely]]
-            return std::unexpected(*broken_);
+            return unexpected(*broken_);
     }
     for (bool is_fresh = false;;) {
         const auto word = rules_.next(last, remote, now);
         if (!word.has_value()) [[unlikely]] {
 
-            if (is_fresh) return std::unexpected(word.error());
+            if (is_fresh) return unexpected(word.error());
             last = last_.load(std::memory_order_acquire);
             now = clock_.now();
             is_fresh = true;
@@ -3890,7 +4509,7 @@ atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(hybrid_timestamp remote
         if constexpr (detail::keeps_mark<Mark>) {
             const auto covered = cover(*word >> 16);
             if (!covered.has_value()) [[unlikely]]
-                return std::unexpected(covered.error());
+                return unexpected(covered.error());
         }
         if (last_.compare_exchange_weak(last, *word, std::memory_order_acq_rel,
                                         std::memory_order_acquire)) [[likely]] {
@@ -3901,7 +4520,7 @@ atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(hybrid_timestamp remote
 }
 
 template <wall_clock Clock, high_water_mark Mark, class Sharing>
-std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::cover(
+expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::cover(
     std::uint64_t physical) {
     const auto is_far = [&] {
         return rules_.is_far_from(physical, marked_.load(std::memory_order_acquire));
@@ -3912,7 +4531,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
     if (is_far()) return {};
     if (!marking_.try_acquire()) {
         if (is_covered()) return {};
-        return std::unexpected(clock_error{clock_errc::mark_busy});
+        return unexpected(clock_error{clock_errc::mark_busy});
     }
     if (!is_far()) {
         const std::uint64_t target = rules_.target_of(physical);
@@ -3921,7 +4540,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
         }
     }
     marking_.release();
-    if (!is_covered()) return std::unexpected(clock_error{clock_errc::mark_failed});
+    if (!is_covered()) return unexpected(clock_error{clock_errc::mark_failed});
     return {};
 }
 
@@ -3929,7 +4548,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
 #include <limits>
 
 // <coterie/causality/lamport_timestamp.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <class Replica>
 struct lamport_timestamp {
@@ -3949,7 +4568,7 @@ struct coterie::codec<coterie::causality::lamport_timestamp<Replica>> {
         w.varint(x.time);
         encode_to(w, x.replica);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.time = r.varint();
         x.replica = r.value<Replica>();
@@ -3958,7 +4577,7 @@ struct coterie::codec<coterie::causality::lamport_timestamp<Replica>> {
 };
 
 // <coterie/causality/lamport_clock.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 namespace detail {
 
@@ -3972,15 +4591,15 @@ public:
 
     explicit constexpr lamport_clock(std::uint64_t time) noexcept : time_(time) {}
 
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> tick() noexcept {
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> tick() noexcept {
         return receive(std::uint64_t{0});
     }
 
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept;
 
     template <std::signed_integral Time>
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> receive(
         Time remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept {
         return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
     }
@@ -4005,14 +4624,14 @@ public:
     basic_atomic_lamport_clock(const basic_atomic_lamport_clock&) = delete;
     basic_atomic_lamport_clock& operator=(const basic_atomic_lamport_clock&) = delete;
 
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> tick() noexcept {
+    [[nodiscard]] expected<std::uint64_t, clock_errc> tick() noexcept {
         return receive(std::uint64_t{0});
     }
 
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = any_lamport_time) noexcept;
     template <std::signed_integral Time>
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] expected<std::uint64_t, clock_errc> receive(
         Time remote, std::uint64_t max_ahead = any_lamport_time) noexcept {
         return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
     }
@@ -4031,19 +4650,20 @@ using atomic_lamport_clock = detail::basic_atomic_lamport_clock<coterie::detail:
 
 namespace detail {
 
-constexpr std::expected<std::uint64_t, clock_errc> next_lamport_time(
-    std::uint64_t time, std::uint64_t remote, std::uint64_t max_ahead) noexcept {
+constexpr expected<std::uint64_t, clock_errc> next_lamport_time(std::uint64_t time,
+                                                                std::uint64_t remote,
+                                                                std::uint64_t max_ahead) noexcept {
     if (time < remote && remote - time > max_ahead) {
-        return std::unexpected(clock_errc::remote_too_far_ahead);
+        return unexpected(clock_errc::remote_too_far_ahead);
     }
     const std::uint64_t last = time < remote ? remote : time;
-    if (last == any_lamport_time) return std::unexpected(clock_errc::counter_exhausted);
+    if (last == any_lamport_time) return unexpected(clock_errc::counter_exhausted);
     return last + 1;
 }
 
 }
 
-constexpr std::expected<std::uint64_t, clock_errc> lamport_clock::receive(
+constexpr expected<std::uint64_t, clock_errc> lamport_clock::receive(
     std::uint64_t remote, std::uint64_t max_ahead) noexcept {
     const auto next = detail::next_lamport_time(time_, remote, max_ahead);
     if (next.has_value()) time_ = *next;
@@ -4051,9 +4671,8 @@ constexpr std::expected<std::uint64_t, clock_errc> lamport_clock::receive(
 }
 
 template <class Sharing>
-inline std::expected<std::uint64_t, clock_errc>
-detail::basic_atomic_lamport_clock<Sharing>::receive(std::uint64_t remote,
-                                                     std::uint64_t max_ahead) noexcept {
+inline expected<std::uint64_t, clock_errc> detail::basic_atomic_lamport_clock<Sharing>::receive(
+    std::uint64_t remote, std::uint64_t max_ahead) noexcept {
     std::uint64_t last = time_.load(std::memory_order_acquire);
     auto next = detail::next_lamport_time(last, remote, max_ahead);
     while (next.has_value() && !time_.compare_exchange_weak(last, *next, std::memory_order_acq_rel,
@@ -4066,17 +4685,17 @@ detail::basic_atomic_lamport_clock<Sharing>::receive(std::uint64_t remote,
 }
 
 // <coterie/causality/retired_replicas.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <replica_name Replica = replica_id>
 class retired_replicas {
 public:
 
-    std::expected<void, causality_errc> retire(const Replica& r, std::uint64_t last) {
-        if (last > max_counter) return std::unexpected(causality_errc::counter_exhausted);
+    expected<void, causality_errc> retire(const Replica& r, std::uint64_t last) {
+        if (last > max_counter) return unexpected(causality_errc::counter_exhausted);
         const auto noted = last_of(r);
         if (noted.has_value() && *noted != last) {
-            return std::unexpected(causality_errc::retired_otherwise);
+            return unexpected(causality_errc::retired_otherwise);
         }
         last_.raise(r, last);
         return {};
@@ -4129,7 +4748,7 @@ struct coterie::codec<coterie::causality::retired_replicas<Replica>> {
     using retired = causality::retired_replicas<Replica>;
 
     static void encode(writer& w, const retired& x) { encode_to(w, x.last_); }
-    static std::expected<retired, decode_error> decode(reader& r) {
+    static expected<retired, decode_error> decode(reader& r) {
         auto last = r.value<causality::version_vector<Replica>>();
         retired x;
         x.last_ = std::move(last);
@@ -4138,7 +4757,7 @@ struct coterie::codec<coterie::causality::retired_replicas<Replica>> {
 };
 
 // <coterie/causality/stability_frontier.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <replica_name Replica = replica_id, std::equality_comparable Member = Replica>
 class stability_frontier {
@@ -4149,18 +4768,16 @@ public:
         for (const Member& m : members) add_member(m);
     }
 
-    std::expected<void, causality_errc> observe(const Member& m,
-                                                const version_vector<Replica>& seen) {
+    expected<void, causality_errc> observe(const Member& m, const version_vector<Replica>& seen) {
         for (auto& [member, known] : members_) {
             if (!(member == m)) continue;
             known.merge(seen);
             return {};
         }
-        return std::unexpected(causality_errc::unknown_member);
+        return unexpected(causality_errc::unknown_member);
     }
 
-    std::expected<void, causality_errc> observe(const Member& m,
-                                                const causal_context<Replica>& seen) {
+    expected<void, causality_errc> observe(const Member& m, const causal_context<Replica>& seen) {
         return observe(m, seen.contiguous());
     }
 
@@ -4209,7 +4826,7 @@ private:
 }
 
 // <coterie/causality/vector_clock.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 template <replica_name Replica = replica_id>
 class vector_clock {
@@ -4224,9 +4841,9 @@ public:
     vector_clock() = default;
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
 
-    std::expected<dot<Replica>, causality_errc> increment(const Replica& r) {
+    expected<dot<Replica>, causality_errc> increment(const Replica& r) {
         const std::uint64_t counter = events_.at(r);
-        if (counter >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        if (counter >= max_counter) return unexpected(causality_errc::counter_exhausted);
         events_.raise(r, counter + 1);
         return dot<Replica>{r, counter + 1};
     }
@@ -4259,15 +4876,15 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
     using clock = causality::vector_clock<Replica>;
 
     static void encode(writer& w, const clock& c) { encode_to(w, c.events()); }
-    static std::expected<clock, decode_error> decode(reader& r) {
+    static expected<clock, decode_error> decode(reader& r) {
         auto events = r.read<causality::version_vector<Replica>>();
-        if (!events.has_value()) return std::unexpected(events.error());
+        if (!events.has_value()) return unexpected(events.error());
         return clock(std::move(*events));
     }
 };
 
 // <coterie/core/callback.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class Signature>
 class callback;
@@ -4366,7 +4983,7 @@ private:
 }
 
 // <coterie/core/channel.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class channel : std::uint8_t {
     datagram,
@@ -4384,7 +5001,7 @@ enum class channel : std::uint8_t {
 }
 
 // <coterie/core/crc32c.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 [[nodiscard]] constexpr std::uint32_t crc32c(std::span<const std::byte> bytes,
                                              std::uint32_t before = 0) noexcept;
@@ -4446,7 +5063,7 @@ constexpr std::uint32_t crc32c_portable(std::span<const std::byte> bytes,
 
 constexpr std::uint32_t crc32c(std::span<const std::byte> bytes, std::uint32_t before) noexcept {
 #if defined(__GNUC__) && defined(__x86_64__)
-    if !consteval {
+    if (!std::is_constant_evaluated()) {
         if (__builtin_cpu_supports("sse4.2")) return detail::crc32c_sse42(bytes, before);
     }
 #endif
@@ -4456,7 +5073,7 @@ constexpr std::uint32_t crc32c(std::span<const std::byte> bytes, std::uint32_t b
 }
 
 // <coterie/core/random.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class G>
 concept random_bit_generator = requires(std::remove_reference_t<G>& g) {
@@ -4590,7 +5207,7 @@ constexpr bool bernoulli(G&& g, double p) {
 }
 
 // <coterie/core/entropy.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class entropy_errc : std::uint8_t {
 
@@ -4612,14 +5229,14 @@ enum class entropy_errc : std::uint8_t {
 
 template <class E>
 concept entropy_source = requires(std::remove_reference_t<E>& source, std::span<std::byte> out) {
-    { source.fill(out) } noexcept -> std::same_as<std::expected<void, entropy_errc>>;
+    { source.fill(out) } noexcept -> std::same_as<expected<void, entropy_errc>>;
 };
 
 class seeded_entropy {
 public:
     explicit constexpr seeded_entropy(std::uint64_t seed) noexcept : random_(seed, "entropy") {}
 
-    constexpr std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         std::byte word[8] = {};
         for (std::size_t i = 0; i < out.size(); ++i) {
             if (i % 8 == 0) detail::store<std::endian::little>(random_(), word);
@@ -4647,7 +5264,7 @@ private:
 #endif
 
 // <coterie/core/file_system.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class file_errc : std::uint8_t {
 
@@ -4688,21 +5305,21 @@ struct file_entry {
 template <class F>
 concept file_system = requires(F& files, const std::string& path, std::uint64_t number,
                                std::span<const std::byte> data, std::span<std::byte> into) {
-    { files.take_directory(path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.list(path) } -> std::same_as<std::expected<std::vector<file_entry>, file_errc>>;
-    { files.append(path, data) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.read(path, number, into) } -> std::same_as<std::expected<std::size_t, file_errc>>;
-    { files.truncate(path, number) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.remove(path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.rename(path, path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.sync(path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.sync_directory(path) } -> std::same_as<std::expected<void, file_errc>>;
+    { files.take_directory(path) } -> std::same_as<expected<void, file_errc>>;
+    { files.list(path) } -> std::same_as<expected<std::vector<file_entry>, file_errc>>;
+    { files.append(path, data) } -> std::same_as<expected<void, file_errc>>;
+    { files.read(path, number, into) } -> std::same_as<expected<std::size_t, file_errc>>;
+    { files.truncate(path, number) } -> std::same_as<expected<void, file_errc>>;
+    { files.remove(path) } -> std::same_as<expected<void, file_errc>>;
+    { files.rename(path, path) } -> std::same_as<expected<void, file_errc>>;
+    { files.sync(path) } -> std::same_as<expected<void, file_errc>>;
+    { files.sync_directory(path) } -> std::same_as<expected<void, file_errc>>;
 };
 
 }
 
 // <coterie/core/filtered_clock.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct filtered_clock_options {
 
@@ -4800,7 +5417,7 @@ private:
 #include <new>
 #endif
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T, bool AskKernel = true>
 class fork_wiped {
@@ -4922,13 +5539,13 @@ T* fork_wiped<T, AskKernel>::acquire() noexcept {
 #include <iosfwd>
 
 // <coterie/core/detail/hash_traits.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct hash_key;
 
 }
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 concept hashed_as_word = (std::integral<T> || std::is_enum_v<T>) && sizeof(T) <= 8;
@@ -5062,7 +5679,7 @@ consteval bool has_own_hash_inside() {
 }
 
 // <coterie/core/detail/key_encoding.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local bool is_encoding_key = false;
 
@@ -5109,7 +5726,7 @@ extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*
 #define COTERIE_DETAIL_UNROLL
 #endif
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct chacha20_input {
     std::span<const std::byte, 32> key;
@@ -5314,10 +5931,10 @@ inline void chacha20_sixteen_blocks(const chacha20_input& input,
 #undef COTERIE_DETAIL_UNROLL
 
 // <coterie/core/os_entropy.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct system_entropy {
-    [[nodiscard]] static std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept;
+    [[nodiscard]] static expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept;
 };
 
 template <entropy_source Source>
@@ -5326,7 +5943,7 @@ public:
     fast_key_erasure() = default;
     explicit fast_key_erasure(Source source) noexcept : source_(std::forward<Source>(source)) {}
 
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         state* const s = state_.get();
         if (s != nullptr && out.size() <= s->left) [[likely]] {
             take(*s, out);
@@ -5367,8 +5984,8 @@ private:
         s.left -= out.size();
     }
 
-    std::expected<void, entropy_errc> fill_slowly(std::span<std::byte> out) noexcept;
-    std::expected<void, entropy_errc> refill(state& s) noexcept;
+    expected<void, entropy_errc> fill_slowly(std::span<std::byte> out) noexcept;
+    expected<void, entropy_errc> refill(state& s) noexcept;
 
     [[no_unique_address]] Source source_{};
     fork_wiped<state> state_;
@@ -5377,10 +5994,10 @@ private:
 using os_entropy = fast_key_erasure<system_entropy>;
 
 template <entropy_source Source>
-std::expected<void, entropy_errc> fast_key_erasure<Source>::fill_slowly(
+expected<void, entropy_errc> fast_key_erasure<Source>::fill_slowly(
     std::span<std::byte> out) noexcept {
     state* const s = state_.acquire();
-    if (s == nullptr) return std::unexpected(entropy_errc::out_of_memory);
+    if (s == nullptr) return unexpected(entropy_errc::out_of_memory);
     while (!out.empty()) {
         if (s->left == 0) {
             if (const auto refilled = refill(*s); !refilled) return refilled;
@@ -5393,7 +6010,7 @@ std::expected<void, entropy_errc> fast_key_erasure<Source>::fill_slowly(
 }
 
 template <entropy_source Source>
-std::expected<void, entropy_errc> fast_key_erasure<Source>::refill(state& s) noexcept {
+expected<void, entropy_errc> fast_key_erasure<Source>::refill(state& s) noexcept {
     if (!s.keyed || s.spent >= reseed_interval) {
         if (const auto seeded = source_.fill(std::span(s.stream, key_size)); !seeded) {
             erase(&s, sizeof(state));
@@ -5417,7 +6034,7 @@ std::expected<void, entropy_errc> fast_key_erasure<Source>::refill(state& s) noe
     return {};
 }
 
-inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byte> out) noexcept {
+inline expected<void, entropy_errc> system_entropy::fill(std::span<std::byte> out) noexcept {
     constexpr std::size_t most = 256;
     while (!out.empty()) {
         const std::size_t size = out.size() < most ? out.size() : most;
@@ -5425,17 +6042,17 @@ inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byt
         const auto got = ::getrandom(out.data(), size, GRND_NONBLOCK);
         if (got < 0) {
             if (errno == EINTR) continue;
-            return std::unexpected(errno == EAGAIN ? entropy_errc::not_ready
-                                                   : entropy_errc::unavailable);
+            return unexpected(errno == EAGAIN ? entropy_errc::not_ready
+                                              : entropy_errc::unavailable);
         }
         out = out.subspan(static_cast<std::size_t>(got));
 #elif defined(_WIN32)
         if (SystemFunction036(out.data(), static_cast<unsigned long>(size)) == 0) {
-            return std::unexpected(entropy_errc::unavailable);
+            return unexpected(entropy_errc::unavailable);
         }
         out = out.subspan(size);
 #else
-        if (::getentropy(out.data(), size) != 0) return std::unexpected(entropy_errc::unavailable);
+        if (::getentropy(out.data(), size) != 0) return unexpected(entropy_errc::unavailable);
         out = out.subspan(size);
 #endif
     }
@@ -5445,7 +6062,7 @@ inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byt
 }
 
 // <coterie/core/hash_key.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct hash_key {
     std::uint64_t k0 = 0;
@@ -5784,7 +6401,7 @@ constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
 }
 
 // <coterie/core/detail/utf8.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct character {
     char32_t code = 0;
@@ -5842,7 +6459,7 @@ constexpr void append_escape(std::string& out, char32_t code) {
 }
 
 // <coterie/core/printable.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class Use>
 constexpr void for_each_printable(std::string_view text, Use use) {
@@ -5928,7 +6545,7 @@ constexpr void pad_to(std::string& out, std::size_t start, std::size_t width) {
 }
 
 // <coterie/core/protocol.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 using persist_token = std::uint64_t;
 
@@ -6036,9 +6653,7 @@ concept protocol =
     requires(P& p, const P& const_p, const typename P::address& from,
              const typename P::message& message, steady_time now, typename P::output& out) {
         p.start(now, out);
-        {
-            p.receive(from, message, now, out)
-        } -> std::same_as<std::expected<void, typename P::error>>;
+        { p.receive(from, message, now, out) } -> std::same_as<expected<void, typename P::error>>;
         p.tick(now, out);
         { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
         out.messages;
@@ -6118,7 +6733,7 @@ concept member_protocol = protocol<P> && requires(P& p) {
 }
 
 // <coterie/core/record_log_error.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class record_log_errc : std::uint8_t {
 
@@ -6205,7 +6820,7 @@ extern "C" __declspec(dllimport) void __stdcall Sleep(unsigned long milliseconds
 #endif
 
 // <coterie/core/sleeper.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class S, class TimePoint = steady_time>
 concept sleeper =
@@ -6308,7 +6923,7 @@ inline bool blocking_sleeper::sleep_for(saturated_nanoseconds d) noexcept {
 }
 
 // <coterie/core/status_text.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T>
 concept status_value =
@@ -6357,7 +6972,7 @@ constexpr void append_field(std::string& out, std::string_view name, const T& va
 }
 
 // <coterie/core/versioned_codec.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T>
 struct versioned_codec {
@@ -6370,7 +6985,7 @@ struct versioned_codec {
         codec<T>::encode(w, x);
     }
 
-    static std::expected<T, decode_error> decode(reader& r, std::uint8_t  )
+    static expected<T, decode_error> decode(reader& r, std::uint8_t  )
         requires encodable<T>
     {
         return codec<T>::decode(r);
@@ -6382,7 +6997,7 @@ concept versioned = requires(writer& w, reader& r, const T& x, std::uint8_t vers
     requires 0 < versioned_codec<T>::oldest;
     requires versioned_codec<T>::oldest <= versioned_codec<T>::newest;
     versioned_codec<T>::encode(w, x, version);
-    { versioned_codec<T>::decode(r, version) } -> std::same_as<std::expected<T, decode_error>>;
+    { versioned_codec<T>::decode(r, version) } -> std::same_as<expected<T, decode_error>>;
 };
 
 template <versioned T>
@@ -6395,18 +7010,18 @@ void encode_newest(writer& w, const T& x) {
 }
 
 template <versioned T>
-[[nodiscard]] std::expected<T, decode_error> decode_version(reader& r) {
+[[nodiscard]] expected<T, decode_error> decode_version(reader& r) {
     const std::uint8_t version = r.version(versioned_codec<T>::newest);
     if (r.ok() && version < versioned_codec<T>::oldest)
         return r.fail(decode_errc::unsupported_version);
-    if (!r.ok()) return std::unexpected(r.error());
+    if (!r.ok()) return unexpected(r.error());
     return versioned_codec<T>::decode(r, version);
 }
 
 }
 
 // <coterie/crdt/lattice.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <class L>
 concept lattice = std::regular<L> && requires(L& a, const L& b) {
@@ -6449,7 +7064,7 @@ struct reused_dots {
 }
 
 // <coterie/crdt/anti_entropy_message.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 struct anti_entropy_part {
     bool is_acknowledgement = false;
@@ -6499,7 +7114,7 @@ struct coterie::codec<coterie::crdt::anti_entropy_message<State>> {
         }
         w.fixed(crc32c(w.written_since(begin)));
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         const std::size_t begin = r.offset();
         message m;
         for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})
@@ -6529,7 +7144,7 @@ private:
 };
 
 // <coterie/crdt/anti_entropy_options.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 struct anti_entropy_options {
 
@@ -6555,7 +7170,7 @@ struct anti_entropy_options {
 }
 
 // <coterie/crdt/anti_entropy_status.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 enum class anti_entropy_errc : std::uint8_t {
 
@@ -6624,7 +7239,7 @@ inline void anti_entropy_status::append_to(std::string& out) const {
 }
 
 // <coterie/core/detail/counted_scope.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class counted_scope {
 public:
@@ -6641,12 +7256,12 @@ private:
 #include <system_error>
 
 // <coterie/core/detail/succeeds.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Result>
 inline constexpr bool is_std_expected = false;
 template <class T, class Error>
-inline constexpr bool is_std_expected<std::expected<T, Error>> = true;
+inline constexpr bool is_std_expected<expected<T, Error>> = true;
 
 template <class Result>
 concept status_like = is_std_expected<Result> || std::is_same_v<Result, std::error_code> ||
@@ -6666,7 +7281,7 @@ constexpr bool is_success([[maybe_unused]] const Result& result) {
 }
 
 // <coterie/crdt/error.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 enum class crdt_errc : std::uint8_t {
 
@@ -6707,7 +7322,7 @@ enum class crdt_errc : std::uint8_t {
 }
 
 // <coterie/crdt/detail/change_function.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Result>
 concept is_optional_error =
@@ -6722,11 +7337,11 @@ template <class Value, class F, class Take>
 std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
     using result = std::invoke_result_t<F&, Value&>;
     using plain = std::remove_cvref_t<result>;
-    constexpr bool returns_value = std::convertible_to<result, std::expected<Value, crdt_errc>>;
+    constexpr bool returns_value = std::convertible_to<result, expected<Value, crdt_errc>>;
     static_assert(returns_value || !takes_a_copy<std::remove_const_t<F>, result, Value>,
                   "the function of an update changes a copy of the value: take it by reference");
     if constexpr (returns_value) {
-        std::expected<Value, crdt_errc> returned = f(value);
+        expected<Value, crdt_errc> returned = f(value);
         if (!returned.has_value()) return returned.error();
         take(std::move(*returned));
         return {};
@@ -6750,7 +7365,7 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
 }
 
 // <coterie/crdt/detail/journal.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Value>
 struct journal {
@@ -6853,7 +7468,7 @@ public:
         if (!is_kept_) container_access::undo(*value_, journal_.delta, journal_.replaced);
     }
 
-    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
+    [[nodiscard]] expected<Value, crdt_errc> finish() {
         if (journal_.before.has_value()) {
             journal_.later.merge(value_->delta_since(*journal_.before));
             *value_ = std::move(*journal_.before);
@@ -6874,7 +7489,7 @@ private:
 }
 
 // <coterie/crdt/detail/apply_change.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Value>
 class rollback {
@@ -6886,7 +7501,7 @@ public:
         if (!is_kept_) *value_ = std::move(before_);
     }
 
-    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
+    [[nodiscard]] expected<Value, crdt_errc> finish() {
 
         if (!(before_ <= *value_)) value_->merge(before_);
         return value_->delta_since(before_);
@@ -6917,12 +7532,12 @@ template <class Value>
 using transaction = typename transaction_for<Value>::type;
 
 template <delta_lattice Value, class F>
-std::expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
+expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
     if constexpr (lendable<Value>) {
         return work.call(f);
     } else {
         const auto merge = [&value](const Value& returned) { value.merge(returned); };
-        if (const auto error = call_change(f, value, merge)) return std::unexpected(*error);
+        if (const auto error = call_change(f, value, merge)) return unexpected(*error);
         return work.finish();
     }
 }
@@ -6930,7 +7545,7 @@ std::expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& va
 }
 
 // <coterie/crdt/detail/delta_buffer.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Address>
 struct delta_route {
@@ -7022,7 +7637,7 @@ private:
 }
 
 // <coterie/crdt/detail/part_transfer.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 class outgoing_parts {
 public:
@@ -7083,7 +7698,7 @@ private:
 }
 
 // <coterie/crdt/detail/sync_peer.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class State, class Address>
 struct sync_peer {
@@ -7152,7 +7767,7 @@ struct sync_peer {
 }
 
 // <coterie/crdt/basic_anti_entropy.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -7195,22 +7810,22 @@ public:
     }
 
     template <class F>
-    std::expected<void, crdt_errc> update(steady_time now, F&& f) {
-        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
+    expected<void, crdt_errc> update(steady_time now, F&& f) {
+        if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         make_room();
         const coterie::detail::counted_scope updating(updates_);
         detail::transaction<State> work(state_);
         auto delta = detail::apply_change(work, state_, f);
-        if (!delta.has_value()) return std::unexpected(delta.error());
+        if (!delta.has_value()) return unexpected(delta.error());
         buffer(std::move(*delta));
         work.keep();
         wake(now);
         return {};
     }
 
-    std::expected<void, crdt_errc> merge(steady_time now, State delta) {
-        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
-        if (has_reused_dot(delta)) return std::unexpected(crdt_errc::reused_dot);
+    expected<void, crdt_errc> merge(steady_time now, State delta) {
+        if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
+        if (has_reused_dot(delta)) return unexpected(crdt_errc::reused_dot);
         make_room();
         state_.merge(delta);
         buffer(std::move(delta));
@@ -7238,8 +7853,8 @@ public:
         tick(now, out);
     }
 
-    std::expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const Address& from, const message& m, steady_time now,
+                                  output& out);
 
     void tick(steady_time now, output& out);
 
@@ -7252,7 +7867,7 @@ private:
     using peer = detail::sync_peer<State, Address>;
     using route = detail::delta_route<Address>;
 
-    [[nodiscard]] std::unexpected<error> refuse(error cause) noexcept;
+    [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
     [[nodiscard]] std::optional<error> fault_of(const peer* sender, const message& m) const;
     [[nodiscard]] bool has_reused_dot(const State& delta) const {
         return detail::reused_dots<State>::exist(state_, delta);
@@ -7312,7 +7927,7 @@ private:
     void on_delta(peer& from, const message& m, steady_time now, output& out);
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
 
-    std::expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
+    expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
     void on_acknowledged_part(peer& p, const message& m, steady_time now, output& out);
 
     template <class Delta>
@@ -7361,7 +7976,7 @@ private:
 }
 
 // <coterie/crdt/wire_type.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 enum class wire_type : std::uint8_t {
     g_counter = 1,
@@ -7401,7 +8016,7 @@ constexpr bool is_library_template(wire_type t) noexcept {
 }
 
 // <coterie/crdt/detail/flat_state.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T>
 inline constexpr bool is_flat = std::is_trivially_copyable_v<T> && sizeof(T) <= 16;
@@ -7414,7 +8029,7 @@ inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
 }
 
 // <coterie/crdt/impl/anti_entropy_parts.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
 bool anti_entropy<State, Address>::is_readable_only_in_parts(std::span<const std::byte> delta) {
@@ -7455,10 +8070,10 @@ void anti_entropy<State, Address>::send_part(peer& p, anti_entropy_part part, st
 }
 
 template <delta_lattice State, std::regular Address>
-std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
+expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        output& out) {
     if constexpr (encodable<State>) {
         hear_of(from, m.session, now);
         from.reads_parts = true;
@@ -7494,13 +8109,13 @@ void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& 
 }
 
 // <coterie/crdt/impl/anti_entropy_receiving.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
-std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
+expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        output& out) {
     peer* const sender = find(from);
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
     if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
@@ -7542,7 +8157,7 @@ std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const pe
 }
 
 template <delta_lattice State, std::regular Address>
-std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
+unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
     switch (cause) {
         case error::unknown_peer: ++counts_.refused_unknown_peer; break;
         case error::never_sent: ++counts_.refused_never_sent; break;
@@ -7551,7 +8166,7 @@ std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error ca
         case error::too_large:
         case error::undecodable_parts: ++counts_.refused_parts; break;
     }
-    return std::unexpected(cause);
+    return unexpected(cause);
 }
 
 template <delta_lattice State, std::regular Address>
@@ -7601,7 +8216,7 @@ void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, cons
 }
 
 // <coterie/crdt/impl/anti_entropy_sending.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::tick(steady_time now, output& out) {
@@ -7737,7 +8352,7 @@ anti_entropy_status anti_entropy<State, Address>::status() const noexcept {
 }
 
 // <coterie/crdt/detail/amount.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 class amount {
 public:
@@ -7789,7 +8404,7 @@ private:
 }
 
 // <coterie/crdt/detail/exact_sum.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 class exact_sum {
 public:
@@ -7839,7 +8454,7 @@ template <class Counts>
 }
 
 // <coterie/crdt/bounded_counter.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -7859,34 +8474,32 @@ public:
 
     static constexpr bool is_removable = false;
 
-    std::expected<bounded_counter, crdt_errc> increment(const Replica& r,
-                                                        detail::amount amount = 1) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+    expected<bounded_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - put_in().saturated()) {
-            return std::unexpected(crdt_errc::counter_overflow);
+            return unexpected(crdt_errc::counter_overflow);
         }
         return move(r, r, n);
     }
 
-    std::expected<bounded_counter, crdt_errc> decrement(const Replica& r,
-                                                        detail::amount amount = 1) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+    expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+        if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        if (n > quota(r)) return std::unexpected(crdt_errc::not_enough_quota);
+        if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
-        if (n > ~std::uint64_t{0} - before) return std::unexpected(crdt_errc::counter_overflow);
+        if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
         delta.taken_.raise(r, before + n);
         taken_.raise(r, before + n);
         return delta;
     }
 
-    std::expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
-                                                       detail::amount amount) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+    expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
+                                                  detail::amount amount) {
+        if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        if (n > quota(from)) return std::unexpected(crdt_errc::not_enough_quota);
+        if (n > quota(from)) return unexpected(crdt_errc::not_enough_quota);
         if (from == to) return bounded_counter();
         return move(from, to, n);
     }
@@ -7944,11 +8557,11 @@ private:
         }
     }
 
-    std::expected<bounded_counter, crdt_errc> move(const Replica& from, const Replica& to,
-                                                   std::uint64_t n) {
+    expected<bounded_counter, crdt_errc> move(const Replica& from, const Replica& to,
+                                              std::uint64_t n) {
         const move_type m{from, to};
         const std::uint64_t before = moved_.at(m);
-        if (n > ~std::uint64_t{0} - before) return std::unexpected(crdt_errc::counter_overflow);
+        if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
         delta.moved_.raise(m, before + n);
         moved_.raise(m, before + n);
@@ -7969,20 +8582,20 @@ struct coterie::codec<coterie::crdt::bounded_counter<Replica>> {
         c.moved_.encode(w);
         c.taken_.encode(w);
     }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static expected<counter, decode_error> decode(reader& r) {
         counter c;
         constexpr std::uint64_t most = ~std::uint64_t{0};
         auto moved = decltype(c.moved_)::decode(r, most);
-        if (!moved.has_value()) return std::unexpected(moved.error());
+        if (!moved.has_value()) return unexpected(moved.error());
         auto taken = decltype(c.taken_)::decode(r, most);
-        if (!taken.has_value()) return std::unexpected(taken.error());
+        if (!taken.has_value()) return unexpected(taken.error());
         c.moved_ = std::move(*moved);
         c.taken_ = std::move(*taken);
         return c;
     }
 };
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Replica>
 struct quota_move {
@@ -8000,7 +8613,7 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
         encode_to(w, m.from);
         encode_to(w, m.to);
     }
-    static std::expected<crdt::detail::quota_move<Replica>, decode_error> decode(reader& r) {
+    static expected<crdt::detail::quota_move<Replica>, decode_error> decode(reader& r) {
         auto from = r.value<Replica>();
         auto to = r.value<Replica>();
         return r.result(crdt::detail::quota_move<Replica>{std::move(from), std::move(to)});
@@ -8008,7 +8621,7 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
 };
 
 // <coterie/crdt/detail/type_signature.hpp>
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 class hybrid_timestamp;
 template <class Replica>
@@ -8026,7 +8639,7 @@ class dotted_version_vector_set;
 
 }
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 struct default_codec;
@@ -8035,7 +8648,7 @@ struct fields_codec;
 
 }
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 enum class type_tag : std::uint8_t {
     opaque = 96,
@@ -8066,7 +8679,7 @@ enum class type_tag : std::uint8_t {
     enclosing = 120,
 };
 
-static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
+static_assert(!is_assigned(wire_type{static_cast<std::uint8_t>(type_tag::opaque)}));
 
 constexpr std::size_t child_count(wire_type type) noexcept {
     using enum wire_type;
@@ -8106,17 +8719,17 @@ struct type_node {
         return tag == type_tag::fields || tag == type_tag::variant;
     }
     [[nodiscard]] constexpr bool is_crdt() const noexcept {
-        return is_assigned(wire_type{std::to_underlying(tag)});
+        return is_assigned(wire_type{static_cast<std::uint8_t>(tag)});
     }
     [[nodiscard]] constexpr std::size_t children() const noexcept {
-        if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
+        if (is_crdt()) return child_count(wire_type{static_cast<std::uint8_t>(tag)});
         if (is_extensible()) return static_cast<std::size_t>(number);
         if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
         return tag >= type_tag::list && tag != type_tag::enclosing ? 1 : 0;
     }
 
     void write(writer& w) const {
-        w.fixed(std::to_underlying(tag));
+        w.fixed(static_cast<std::uint8_t>(tag));
         if (has_number() || is_extensible()) w.varint(number);
         if (tag == type_tag::duration) w.varint(denominator);
     }
@@ -8246,7 +8859,7 @@ struct crdt_arguments<Type, Crdt<First, Rest...>> {
 template <class L, class... Outer>
 void write_crdt_signature(writer& w) {
     constexpr wire_type type = L::type_on_wire;
-    w.fixed(std::to_underlying(type));
+    w.fixed(static_cast<std::uint8_t>(type));
     if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
         crdt_arguments<type, L>::template write<Outer...>(w);
     } else {
@@ -8327,7 +8940,7 @@ inline void check_tree(reader& own, reader& r) noexcept {
 inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
     reader own(expected);
     const type_node root = type_node::read(own);
-    if (r.fixed<std::uint8_t>() != std::to_underlying(root.tag))
+    if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(root.tag))
         (void)r.fail(decode_errc::invalid_value);
     for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
 }
@@ -8343,7 +8956,7 @@ inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept 
 }
 
 // <coterie/crdt/envelope.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <class L>
 concept sealable = lattice<L> && encodable<L> && requires {
@@ -8355,21 +8968,21 @@ template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
 
 template <sealable L>
-[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
+[[nodiscard]] expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
 
 template <sealable L>
-[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(
-    const L& value, const decode_limits& limits);
+[[nodiscard]] expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
+                                                                      const decode_limits& limits);
 
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal_without_signature(const L& value);
 
 template <sealable L>
-[[nodiscard]] std::expected<L, decode_error> open(std::span<const std::byte> bytes);
+[[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes);
 
 template <sealable L>
-[[nodiscard]] std::expected<L, decode_error> open(std::span<const std::byte> bytes,
-                                                  const decode_limits& limits);
+[[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes,
+                                             const decode_limits& limits);
 
 namespace detail {
 
@@ -8432,7 +9045,7 @@ constexpr decode_limits limits_for_input(std::size_t size) noexcept {
 }
 
 template <class L>
-std::expected<L, decode_error> read_envelope(reader& r) {
+expected<L, decode_error> read_envelope(reader& r) {
     for (const std::byte wanted : envelope_magic) {
         if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
             r.fail(decode_errc::invalid_value);
@@ -8449,7 +9062,7 @@ std::expected<L, decode_error> read_envelope(reader& r) {
 
         const bool needs_version_4 = is_padded || has_tag_of_version_4(r.read_since(begin));
         if (r.ok() && needs_version_4 != (version == version_with_padding))
-            return std::unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
+            return unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
     } else if (version == 0 || version > version_without_signature<L>) {
         r.fail(decode_errc::unsupported_version);
     } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
@@ -8457,16 +9070,16 @@ std::expected<L, decode_error> read_envelope(reader& r) {
     }
     if constexpr (has_later_envelope<L>) {
         if (r.ok() && codec<L>::has_version(r) != (version > 1))
-            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
+            return unexpected(decode_error{decode_errc::invalid_value, r.offset()});
     }
     return coterie::detail::read_to_end<L>(r);
 }
 
 template <class L>
-std::expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
+expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
     const std::span<const std::byte> sealed(bytes.data(), bytes.size() - checksum_size);
     reader r(sealed, coterie::detail::stored_limits());
-    if (!read_envelope<L>(r).has_value()) return std::unexpected(r.error());
+    if (!read_envelope<L>(r).has_value()) return unexpected(r.error());
     const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
 
     if (memory > limits_for_input(bytes.size()).max_memory / 2)
@@ -8495,19 +9108,19 @@ std::vector<std::byte> seal(const L& value) {
 }
 
 template <sealable L>
-std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value) {
+expected<std::vector<std::byte>, decode_error> try_seal(const L& value) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
     const auto read_back = detail::make_openable(bytes, value);
-    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    if (!read_back.has_value()) return unexpected(read_back.error());
     return bytes;
 }
 
 template <sealable L>
-std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
-                                                             const decode_limits& limits) {
+expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
+                                                        const decode_limits& limits) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
     const auto read_back = crdt::open<L>(bytes, limits);
-    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    if (!read_back.has_value()) return unexpected(read_back.error());
     return bytes;
 }
 
@@ -8518,20 +9131,20 @@ std::vector<std::byte> seal_without_signature(const L& value) {
 }
 
 template <sealable L>
-std::expected<L, decode_error> open(std::span<const std::byte> bytes) {
+expected<L, decode_error> open(std::span<const std::byte> bytes) {
     return crdt::open<L>(bytes, detail::limits_for_input(bytes.size()));
 }
 
 template <sealable L>
-std::expected<L, decode_error> open(std::span<const std::byte> bytes, const decode_limits& limits) {
+expected<L, decode_error> open(std::span<const std::byte> bytes, const decode_limits& limits) {
     constexpr std::size_t header = detail::envelope_magic.size() + 2;
     if (bytes.size() < header + detail::checksum_size) {
-        return std::unexpected(decode_error{decode_errc::truncated, bytes.size()});
+        return unexpected(decode_error{decode_errc::truncated, bytes.size()});
     }
     const auto sealed = bytes.first(bytes.size() - detail::checksum_size);
     reader checksum(bytes.subspan(sealed.size()));
     if (checksum.fixed<std::uint32_t>() != crc32c(sealed)) {
-        return std::unexpected(decode_error{decode_errc::damaged, sealed.size()});
+        return unexpected(decode_error{decode_errc::damaged, sealed.size()});
     }
     reader r(sealed, limits);
     return detail::read_envelope<L>(r);
@@ -8540,7 +9153,7 @@ std::expected<L, decode_error> open(std::span<const std::byte> bytes, const deco
 }
 
 // <coterie/core/detail/boxed.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 class boxed {
@@ -8610,7 +9223,7 @@ inline constexpr held_reader value_in{};
 }
 
 // <coterie/crdt/detail/total_order.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 enum class order_kind : std::uint8_t {
     total,
@@ -8630,7 +9243,7 @@ concept has_partial_ordering = requires(const T& x) {
 struct any_member {
     template <class Member>
     operator Member() const {
-        std::unreachable();
+        std::abort();
     }
 };
 
@@ -8638,7 +9251,7 @@ template <order_kind Most, class... Outer>
 struct member_up_to {
     template <class Member>
     operator Member() const {
-        std::unreachable();
+        std::abort();
     }
     template <class Member>
         requires(order_kind_of<Member, Outer...>() > Most)
@@ -8746,7 +9359,7 @@ constexpr bool loses_tie(const T& a, const T& b) {
 }
 
 // <coterie/crdt/extreme_register.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -8820,7 +9433,7 @@ public:
 
 }
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class Register>
     requires((Register::type_on_wire == crdt::wire_type::max_register ||
@@ -8831,7 +9444,7 @@ struct codec<Register> {
         w.boolean(x.best_.has_value());
         if (x.best_.has_value()) encode_to(w, *x.best_);
     }
-    static std::expected<Register, decode_error> decode(reader& r) {
+    static expected<Register, decode_error> decode(reader& r) {
         Register x;
         auto best = r.value<std::optional<typename Register::element>>();
         if (best.has_value() && r.count_memory(1, detail::held_bytes<typename Register::element>))
@@ -8843,7 +9456,7 @@ struct codec<Register> {
 }
 
 // <coterie/core/detail/standard_codecs.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 struct default_codec {};
@@ -8855,7 +9468,7 @@ struct number_codec {
     static constexpr void encode(writer& w, T x) {
         codec<Number>::encode(w, static_cast<Number>(x));
     }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
+    static constexpr expected<T, decode_error> decode(reader& r) {
         return r.result(static_cast<T>(r.value<Number>()));
     }
 };
@@ -8877,7 +9490,7 @@ struct real_codec {
         return magnitude > Infinity ? Nan : bits;
     }
     static constexpr void encode(writer& w, Real x) { w.fixed(canonical(std::bit_cast<Bits>(x))); }
-    static constexpr std::expected<Real, decode_error> decode(reader& r) {
+    static constexpr expected<Real, decode_error> decode(reader& r) {
         const Bits bits = r.fixed<Bits>();
         if (bits != canonical(bits)) return r.fail(decode_errc::invalid_value);
         return r.result(std::bit_cast<Real>(bits));
@@ -8899,7 +9512,7 @@ struct default_codec<Duration<Rep, Period>> {
     using type = Duration<Rep, Period>;
 
     static constexpr void encode(writer& w, const type& x) { codec<Rep>::encode(w, x.count()); }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
+    static constexpr expected<type, decode_error> decode(reader& r) {
         return r.result(type(r.value<Rep>()));
     }
 };
@@ -8915,7 +9528,7 @@ struct default_codec<Time<Clock, Duration>> {
     static constexpr void encode(writer& w, const type& x) {
         codec<Duration>::encode(w, x.time_since_epoch());
     }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
+    static constexpr expected<type, decode_error> decode(reader& r) {
         return r.result(type(r.value<Duration>()));
     }
 };
@@ -8982,9 +9595,9 @@ struct container_codec {
         }
     }
 
-    static std::expected<C, decode_error> decode(reader& r) {
+    static expected<C, decode_error> decode(reader& r) {
         const std::size_t size = r.count();
-        if (!count_memory(r, size)) return std::unexpected(r.error());
+        if (!count_memory(r, size)) return unexpected(r.error());
         C x;
         std::span<const std::byte> previous;
         for (std::size_t i = 0; i < size; ++i) {
@@ -8994,7 +9607,7 @@ struct container_codec {
             const auto bytes = r.read_since(begin);
             const bool is_sorted = !unordered_container<C> || compare_bytes(previous, bytes) <= 0;
             if (!is_sorted || !append(x, *std::move(element)))
-                return std::unexpected(decode_error{decode_errc::invalid_value, begin});
+                return unexpected(decode_error{decode_errc::invalid_value, begin});
             previous = bytes;
         }
         if constexpr (forward_container<C>) x.reverse();
@@ -9073,7 +9686,7 @@ struct default_codec<Tuple<T...>> {
             (codec<T>::encode(w, get<I>(x)), ...);
         }(std::index_sequence_for<T...>());
     }
-    static constexpr std::expected<Tuple<T...>, decode_error> decode(reader& r) {
+    static constexpr expected<Tuple<T...>, decode_error> decode(reader& r) {
 
         return r.result(Tuple<T...>{r.value<T>()...});
     }
@@ -9102,11 +9715,11 @@ struct default_codec<Variant<T...>> {
             ((x.index() == I ? write(w, get<I>(x)) : void()), ...);
         }(std::index_sequence_for<T...>());
     }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
+    static constexpr expected<type, decode_error> decode(reader& r) {
         const std::uint64_t index = r.varint();
         if (index >= sizeof...(T)) return r.fail(decode_errc::unsupported_version);
         return [&]<std::size_t... I>(std::index_sequence<I...>) {
-            using read_function = std::expected<type, decode_error> (*)(reader&);
+            using read_function = expected<type, decode_error> (*)(reader&);
             constexpr read_function readers[] = {&read<I, T>...};
             return readers[index](r);
         }(std::index_sequence_for<T...>());
@@ -9123,10 +9736,10 @@ private:
     }
 
     template <std::size_t I, class U>
-    static constexpr std::expected<type, decode_error> read(reader& r) {
+    static constexpr expected<type, decode_error> read(reader& r) {
         if constexpr (encodable<U>) {
             auto x = r.read<U>();
-            if (!x.has_value()) return std::unexpected(x.error());
+            if (!x.has_value()) return unexpected(x.error());
             return type(std::in_place_index<I>, *std::move(x));
         } else {
             read_field_count(r, 0);
@@ -9138,7 +9751,7 @@ private:
 }
 
 // <coterie/core/detail/fields_codec.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
@@ -9273,7 +9886,7 @@ struct fields_codec {
         out.finish();
     }
 
-    static std::expected<T, decode_error> decode(reader& r) {
+    static expected<T, decode_error> decode(reader& r) {
         T x = T();
         x.coterie_fields()([&](auto&... fields) {
             [[maybe_unused]] field_reader in(r, defaults(), sizeof...(fields));
@@ -9332,7 +9945,7 @@ private:
         return [&](auto coterie_use) { return coterie_use(__VA_ARGS__); };                         \
     }
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T>
 struct codec
@@ -9343,7 +9956,7 @@ struct codec
 #include <tuple>
 
 // <coterie/crdt/detail/struct_lattice.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T>
 concept crdt_struct = requires { typename T::coterie_crdt_tag; };
@@ -9445,7 +10058,7 @@ class struct_transaction {
 public:
     explicit struct_transaction(Struct& value) : fields_(detail::fields_of(value)) {}
 
-    [[nodiscard]] std::expected<Struct, crdt_errc> finish() {
+    [[nodiscard]] expected<Struct, crdt_errc> finish() {
         Struct delta;
         std::optional<crdt_errc> error;
         const auto collect = [&error](auto& work, auto& field) {
@@ -9457,7 +10070,7 @@ public:
             }
         };
         detail::for_each_field(collect, fields_, detail::fields_of(delta));
-        if (error.has_value()) return std::unexpected(*error);
+        if (error.has_value()) return unexpected(*error);
         return delta;
     }
 
@@ -9501,7 +10114,7 @@ struct transaction_for<Struct> {
     }
 
 // <coterie/crdt/detail/count_leading.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Array, class Property>
 std::size_t count_leading(const Array& elements, Property has_it) {
@@ -9518,7 +10131,7 @@ std::size_t count_leading(const Array& elements, Property has_it) {
 }
 
 // <coterie/crdt/detail/sorted_rows.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using coterie::detail::boxed;
 using coterie::detail::copy_on_write;
@@ -9907,7 +10520,7 @@ private:
 }
 
 // <coterie/crdt/detail/dot_store.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot;
@@ -10410,7 +11023,7 @@ private:
 }
 
 // <coterie/crdt/detail/undo_log.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::dot_range;
 
@@ -10552,7 +11165,7 @@ private:
 }
 
 // <coterie/crdt/detail/causal_value.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Derived, class Store, replica_name Replica>
 class causal_value {
@@ -10669,9 +11282,9 @@ protected:
         state_.store().clear();
     }
 
-    [[nodiscard]] std::expected<dot<Replica>, crdt_errc> next_event(const Replica& r) const {
+    [[nodiscard]] expected<dot<Replica>, crdt_errc> next_event(const Replica& r) const {
         const auto event = state_.context.next(r);
-        if (!event.has_value()) return std::unexpected(crdt_errc::dots_exhausted);
+        if (!event.has_value()) return unexpected(crdt_errc::dots_exhausted);
         return *event;
     }
 
@@ -10790,15 +11403,15 @@ public:
     }
 
     template <class F>
-    std::expected<Value, crdt_errc> call(F& f) {
+    expected<Value, crdt_errc> call(F& f) {
         std::optional<Value> returned;
         const auto error =
             call_change(f, *value_, [&](Value&& x) { returned.emplace(std::move(x)); });
-        if (error.has_value()) return std::unexpected(*error);
+        if (error.has_value()) return unexpected(*error);
         return finish(returned);
     }
 
-    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
+    expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
 
@@ -10813,7 +11426,7 @@ public:
             value_->merge(*returned);
             causal_access::state(delta) = log_.delta_of(state);
         }
-        if (const auto cause = log_.refusal()) return std::unexpected(*cause);
+        if (const auto cause = log_.refusal()) return unexpected(*cause);
         return delta;
     }
 
@@ -10852,8 +11465,8 @@ void encode_causal(writer& w, const Value& value) {
 }
 
 template <causal Value, class... How>
-std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
-    std::expected<Value, decode_error> value;
+expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
+    expected<Value, decode_error> value;
     auto& state = causal_access::state(*value);
     state.context = r.value<typename Value::context_type>();
     if constexpr (requires { state.store().decode_here(r, state.context); }) {
@@ -10869,20 +11482,20 @@ std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
             r.fail(decode_errc::invalid_value);
     }
     state.prepare_to_share_context();
-    if (!r.ok()) value = std::unexpected(r.error());
+    if (!r.ok()) value = unexpected(r.error());
     return value;
 }
 
 }
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <crdt::detail::causal Value>
     requires(encodable<typename Value::context_type> &&
              crdt::detail::is_store_encodable<typename Value::store_type>)
 struct codec<Value> {
     static void encode(writer& w, const Value& value) { crdt::detail::encode_causal(w, value); }
-    static std::expected<Value, decode_error> decode(reader& r) {
+    static expected<Value, decode_error> decode(reader& r) {
         return crdt::detail::decode_causal<Value>(r);
     }
 };
@@ -10890,7 +11503,7 @@ struct codec<Value> {
 }
 
 // <coterie/crdt/flag.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -10907,7 +11520,7 @@ public:
 
     [[nodiscard]] bool is_enabled() const noexcept { return this->is_marked(); }
 
-    std::expected<ew_flag, crdt_errc> enable(const Replica& r) { return this->mark(r); }
+    expected<ew_flag, crdt_errc> enable(const Replica& r) { return this->mark(r); }
 
     ew_flag disable(const Replica&  ) { return this->unmark(); }
 
@@ -10925,7 +11538,7 @@ public:
 
     dw_flag enable(const Replica&  ) { return this->unmark(); }
 
-    std::expected<dw_flag, crdt_errc> disable(const Replica& r) { return this->mark(r); }
+    expected<dw_flag, crdt_errc> disable(const Replica& r) { return this->mark(r); }
 
 private:
     friend class detail::marks<dw_flag, Replica>;
@@ -10938,9 +11551,9 @@ class marks : public causal_value<Derived, dot_values<nothing, Replica>, Replica
 protected:
     [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store().is_empty(); }
 
-    std::expected<Derived, crdt_errc> mark(const Replica& r) {
+    expected<Derived, crdt_errc> mark(const Replica& r) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         Derived delta = unmark();
         delta.state_.store().insert(*event, {});
         delta.state_.context.insert(*event);
@@ -10962,7 +11575,7 @@ protected:
 }
 
 // <coterie/crdt/g_counter.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -10982,12 +11595,12 @@ public:
 
     static constexpr bool is_cheap_to_copy = true;
 
-    std::expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
-        std::expected<g_counter, crdt_errc> delta;
+    expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        expected<g_counter, crdt_errc> delta;
         if (!amount.is_count()) {
-            delta = std::unexpected(crdt_errc::invalid_amount);
+            delta = unexpected(crdt_errc::invalid_amount);
         } else if (!count(r, amount.magnitude(), *delta)) {
-            delta = std::unexpected(crdt_errc::counter_overflow);
+            delta = unexpected(crdt_errc::counter_overflow);
         }
         return delta;
     }
@@ -11053,9 +11666,9 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
     using counter = crdt::g_counter<Replica>;
 
     static void encode(writer& w, const counter& c) { c.counts_.encode(w); }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static expected<counter, decode_error> decode(reader& r) {
         auto table = decltype(counter::counts_)::decode(r, ~std::uint64_t{0});
-        if (!table.has_value()) return std::unexpected(table.error());
+        if (!table.has_value()) return unexpected(table.error());
         counter c;
         c.counts_ = std::move(*table);
         c.bound_ = c.value();
@@ -11064,7 +11677,7 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
 };
 
 // <coterie/crdt/detail/layered_set.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T>
 class layered_set {
@@ -11199,7 +11812,7 @@ private:
 }
 
 // <coterie/crdt/g_set.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::totally_ordered T>
 class two_phase_set;
@@ -11386,10 +11999,10 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
         for (const T& element : x) coterie::detail::encode_element(w, element);
     }
 
-    static std::expected<crdt::g_set<T>, decode_error> decode(reader& r) {
+    static expected<crdt::g_set<T>, decode_error> decode(reader& r) {
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         typename crdt::detail::layered_set<T>::layer rows;
         for (T& element : elements) {
             if (!rows.append_decoded(std::move(element))) return r.fail(decode_errc::invalid_value);
@@ -11406,7 +12019,7 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
         encode_to(w, x.added_);
         encode_to(w, x.removed_);
     }
-    static std::expected<crdt::two_phase_set<T>, decode_error> decode(reader& r) {
+    static expected<crdt::two_phase_set<T>, decode_error> decode(reader& r) {
         crdt::two_phase_set<T> x;
         x.added_ = r.value<crdt::g_set<T>>();
         x.removed_ = r.value<crdt::g_set<T>>();
@@ -11415,7 +12028,7 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
 };
 
 // <coterie/core/detail/content_count.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class content_count {
 public:
@@ -11451,7 +12064,7 @@ private:
 }
 
 // <coterie/crdt/detail/next_timestamp.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T>
 concept countable_timestamp = std::integral<T> || std::same_as<T, causality::hybrid_timestamp>;
@@ -11470,7 +12083,7 @@ template <countable_timestamp T>
 }
 
 // <coterie/crdt/lww_map.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::totally_ordered Key, std::totally_ordered Value,
           std::totally_ordered Timestamp = causality::hybrid_timestamp,
@@ -11704,7 +12317,7 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         }
     }
 
-    static std::expected<map, decode_error> decode(reader& r) {
+    static expected<map, decode_error> decode(reader& r) {
         map m;
         const std::size_t size = r.count(3);
         (void)r.count_memory(size, 3 * sizeof(typename map::row));
@@ -11723,7 +12336,7 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
 };
 
 // <coterie/crdt/lww_register.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::totally_ordered T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
@@ -11807,7 +12420,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
         encode_to(w, std::get<1>(*x.last_));
         encode_to(w, std::get<2>(*x.last_));
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         if (!r.boolean()) return r.result(std::move(x));
         auto timestamp = r.value<Timestamp>();
@@ -11821,7 +12434,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
 };
 
 // <coterie/crdt/mv_register.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::totally_ordered T, causality::replica_name Replica = causality::replica_id>
 class mv_register
@@ -11831,9 +12444,9 @@ public:
 
     static constexpr wire_type type_on_wire = wire_type::mv_register;
 
-    std::expected<mv_register, crdt_errc> assign(const Replica& r, T v) {
+    expected<mv_register, crdt_errc> assign(const Replica& r, T v) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         mv_register delta;
 
         delta.state_.store().insert(*event, v);
@@ -11869,7 +12482,7 @@ public:
 }
 
 // <coterie/crdt/pn_counter.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <causality::replica_name Replica = causality::replica_id>
 class pn_counter {
@@ -11882,11 +12495,11 @@ public:
 
     constexpr pn_counter() noexcept {}
 
-    std::expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+    expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
     }
 
-    std::expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+    expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::up_ : &pn_counter::down_, r, amount);
     }
 
@@ -11913,13 +12526,13 @@ private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
 
-    [[gnu::always_inline]] std::expected<pn_counter, crdt_errc> count(
+    [[gnu::always_inline]] expected<pn_counter, crdt_errc> count(
         g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
-        std::expected<pn_counter, crdt_errc> delta;
+        expected<pn_counter, crdt_errc> delta;
         if (!amount.is_exact()) {
-            delta = std::unexpected(crdt_errc::invalid_amount);
+            delta = unexpected(crdt_errc::invalid_amount);
         } else if (!(this->*side).count(r, amount.magnitude(), (*delta).*side)) {
-            delta = std::unexpected(crdt_errc::counter_overflow);
+            delta = unexpected(crdt_errc::counter_overflow);
         }
         return delta;
     }
@@ -11938,7 +12551,7 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
         encode_to(w, c.up_);
         encode_to(w, c.down_);
     }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static expected<counter, decode_error> decode(reader& r) {
         counter c;
         c.up_ = r.value<crdt::g_counter<Replica>>();
         c.down_ = r.value<crdt::g_counter<Replica>>();
@@ -11947,7 +12560,7 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
 };
 
 // <coterie/crdt/detail/count_shares.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 struct counter_access {
     template <class Counter>
@@ -12078,7 +12691,7 @@ template <shareable Value, replica_name Replica>
 }
 
 // <coterie/crdt/detail/counter_map_wire.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <shareable Counter>
 count_share<Counter> decode_counts(reader& r) {
@@ -12121,7 +12734,7 @@ struct counter_map_codec {
         w.version(envelope_version);
         encode_causal(w, map);
     }
-    static std::expected<Map, decode_error> decode(reader& r) {
+    static expected<Map, decode_error> decode(reader& r) {
         if (has_version(r)) {
             (void)r.fixed<std::uint16_t>();
             if (r.version(envelope_version) != envelope_version)
@@ -12146,7 +12759,7 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
         w.boolean(s.carried.has_value());
         if (s.carried.has_value()) encode_to(w, s.carried.read());
     }
-    static std::expected<share, decode_error> decode(reader& r) {
+    static expected<share, decode_error> decode(reader& r) {
         share s = crdt::detail::decode_counts<Counter>(r);
         if (r.boolean()) {
             crdt::detail::decode_carried(r, s);
@@ -12157,7 +12770,7 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
 };
 
 // <coterie/crdt/detail/keyed_stores.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <replica_name Replica>
 struct dot_under_key {
@@ -12762,7 +13375,7 @@ private:
 }
 
 // <coterie/crdt/or_map.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -12794,8 +13407,8 @@ public:
     constexpr or_map() noexcept {}
 
     template <class F>
-    std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        std::expected<or_map, crdt_errc> delta;
+    expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
+        expected<or_map, crdt_errc> delta;
         std::optional<crdt_errc> error;
         if (this->loan().refuses_change()) {
             error = crdt_errc::update_in_progress;
@@ -12804,7 +13417,7 @@ public:
         } else {
             error = update_copy(r, key, f, *delta);
         }
-        if (error.has_value()) delta = std::unexpected(*error);
+        if (error.has_value()) delta = unexpected(*error);
         return delta;
     }
 
@@ -13136,7 +13749,7 @@ struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
                                       typename crdt::detail::innermost<Value>::type> {};
 
 // <coterie/core/detail/row_index.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class row_index {
 public:
@@ -13226,7 +13839,7 @@ private:
 }
 
 // <coterie/core/detail/same_key.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 [[nodiscard]] std::uint64_t hash_in_table(const hash_key& key, const T& x) {
@@ -13264,7 +13877,7 @@ struct key_equality {
 }
 
 // <coterie/crdt/detail/block_mask.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 inline constexpr std::uint64_t block_dots = 512;
 
@@ -13408,7 +14021,7 @@ constexpr block_mask slots_between(std::uint64_t number, std::uint64_t first,
 }
 
 // <coterie/crdt/detail/dot_block.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using coterie::detail::held;
 using coterie::detail::value_in;
@@ -13542,7 +14155,7 @@ std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
 }
 
 // <coterie/crdt/detail/seen_of.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot_range;
@@ -13607,7 +14220,7 @@ private:
 }
 
 // <coterie/crdt/detail/dot_columns.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot;
@@ -14138,7 +14751,7 @@ private:
 }
 
 // <coterie/crdt/detail/run_codec.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 struct counter_run {
     std::uint64_t first;
@@ -14265,7 +14878,7 @@ inline counter_runs decode_runs(reader& r) {
 }
 
 // <coterie/crdt/detail/dot_columns_wire.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T, replica_name Replica>
 void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
@@ -14372,7 +14985,7 @@ bool decode_columns(reader& r, const causal_context<Replica>& context,
 }
 
 // <coterie/crdt/detail/dot_table.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot;
@@ -14844,7 +15457,7 @@ private:
 }
 
 // <coterie/crdt/or_set.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::regular T, causality::replica_name Replica = causality::replica_id>
     requires keyed_hashable<T>
@@ -14861,9 +15474,9 @@ public:
 
     constexpr or_set() noexcept {}
 
-    std::expected<or_set, crdt_errc> add(const Replica& r, T x) {
+    expected<or_set, crdt_errc> add(const Replica& r, T x) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         return add_as(*event, std::move(x));
     }
 
@@ -14908,9 +15521,9 @@ public:
 
 private:
 
-    [[gnu::flatten]] std::expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
-                                                             detail::held<T>&& x) {
-        std::expected<or_set, crdt_errc> delta;
+    [[gnu::flatten]] expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
+                                                        detail::held<T>&& x) {
+        expected<or_set, crdt_errc> delta;
         auto& change = delta->state_;
 
         change.store().insert_first(event, detail::value_in(x));
@@ -14943,7 +15556,7 @@ private:
 }
 
 // <coterie/crdt/rw_set.hpp>
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::totally_ordered T, causality::replica_name Replica = causality::replica_id>
 class rw_set : public detail::causal_value<
@@ -14960,22 +15573,20 @@ public:
 
     static constexpr wire_type type_on_wire = wire_type::rw_set;
 
-    std::expected<rw_set, crdt_errc> add(const Replica& r, const T& x) { return write(r, x, true); }
+    expected<rw_set, crdt_errc> add(const Replica& r, const T& x) { return write(r, x, true); }
 
-    std::expected<rw_set, crdt_errc> remove(const Replica& r, const T& x) {
-        return write(r, x, false);
-    }
+    expected<rw_set, crdt_errc> remove(const Replica& r, const T& x) { return write(r, x, false); }
 
-    std::expected<rw_set, crdt_errc> clear(const Replica& r) {
+    expected<rw_set, crdt_errc> clear(const Replica& r) {
         rw_set delta;
         const auto& entries = this->state_.store().entries();
         const auto in = static_cast<std::uint64_t>(
             std::ranges::count_if(entries, [](const auto& e) { return is_in(e->second); }));
         if (in == 0) return delta;
         const auto first = this->next_event(r);
-        if (!first.has_value()) return std::unexpected(first.error());
+        if (!first.has_value()) return unexpected(first.error());
         if (causality::max_counter - first->counter < in - 1) {
-            return std::unexpected(crdt_errc::dots_exhausted);
+            return unexpected(crdt_errc::dots_exhausted);
         }
 
         rows_type marked;
@@ -15064,9 +15675,9 @@ private:
             marks.entries(), [&seen](const auto& e) { return e.value() || seen.contains(e.at); });
     }
 
-    std::expected<rw_set, crdt_errc> write(const Replica& r, const T& x, bool is_added) {
+    expected<rw_set, crdt_errc> write(const Replica& r, const T& x, bool is_added) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         rw_set delta;
         rows_type marked;
         typename rows_type::taken_type taken;
@@ -15107,7 +15718,7 @@ private:
 }
 
 // <coterie/id/error.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class id_errc : std::uint8_t {
 
@@ -15162,8 +15773,8 @@ enum class id_errc : std::uint8_t {
 
 namespace detail {
 
-constexpr std::unexpected<parse_error> wrong_length(std::size_t size, std::size_t wanted) noexcept {
-    return std::unexpected(parse_error{parse_errc::wrong_length, size < wanted ? size : wanted});
+constexpr unexpected<parse_error> wrong_length(std::size_t size, std::size_t wanted) noexcept {
+    return unexpected(parse_error{parse_errc::wrong_length, size < wanted ? size : wanted});
 }
 
 inline void invalid_id_literal() {}
@@ -15173,23 +15784,23 @@ inline void invalid_id_literal() {}
 }
 
 // <coterie/id/bits128.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 using coterie::sys_milliseconds;
 
 }
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 using coterie::detail::load;
 using coterie::detail::mix64;
 using coterie::detail::store;
 
-constexpr std::expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
+constexpr expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
     const auto since_epoch = t.time_since_epoch().count();
-    if (since_epoch < 0) return std::unexpected(id_errc::before_epoch);
+    if (since_epoch < 0) return unexpected(id_errc::before_epoch);
     const auto unix_ms = static_cast<std::uint64_t>(since_epoch);
-    if (unix_ms >> 48 != 0) return std::unexpected(id_errc::time_exhausted);
+    if (unix_ms >> 48 != 0) return unexpected(id_errc::time_exhausted);
     return unix_ms;
 }
 
@@ -15224,7 +15835,7 @@ struct bits128 {
 }
 
 // <coterie/id/clock_policy.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class on_regression : std::uint8_t {
     hold,
@@ -15410,7 +16021,7 @@ constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attemp
 }
 
 // <coterie/id/detail/crockford.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 inline constexpr std::string_view crockford_alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 inline constexpr std::size_t crockford_size = 26;
@@ -15459,7 +16070,7 @@ constexpr void crockford_encode(const bits128& bits, std::span<char, crockford_s
 }
 
 template <crockford_aliases Aliases>
-constexpr std::expected<bits128, parse_error> crockford_decode(std::string_view text) noexcept {
+constexpr expected<bits128, parse_error> crockford_decode(std::string_view text) noexcept {
     const auto value = [text](std::size_t i) -> std::uint64_t {
         return crockford_values<Aliases>[static_cast<unsigned char>(text[i])];
     };
@@ -15475,9 +16086,9 @@ constexpr std::expected<bits128, parse_error> crockford_decode(std::string_view 
     if (seen > 31 || value(0) > 7) [[unlikely]] {
         std::size_t at = 0;
         if (value(0) > 7 && value(0) < 32)
-            return std::unexpected(parse_error{parse_errc::out_of_range, 0});
+            return unexpected(parse_error{parse_errc::out_of_range, 0});
         while (value(at) < 32) ++at;
-        return std::unexpected(parse_error{parse_errc::invalid_character, at});
+        return unexpected(parse_error{parse_errc::invalid_character, at});
     }
     return bits128{first << 26 | second >> 14,
                    second << 50 | third << 10 | value(24) << 5 | value(25)};
@@ -15486,7 +16097,7 @@ constexpr std::expected<bits128, parse_error> crockford_decode(std::string_view 
 }
 
 // <coterie/id/detail/hex.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 inline constexpr std::string_view hex_alphabet = "0123456789abcdef";
 inline constexpr std::size_t uuid_size = 36;
@@ -15529,8 +16140,8 @@ constexpr void uuid_encode(const bits128& bits, std::span<char, uuid_size> out) 
     for (const unsigned at : {8U, 13U, 18U, 23U}) out[at] = '-';
 }
 
-constexpr std::expected<bits128, parse_error> uuid_decode(std::string_view text, bool hyphens,
-                                                          std::size_t offset) noexcept {
+constexpr expected<bits128, parse_error> uuid_decode(std::string_view text, bool hyphens,
+                                                     std::size_t offset) noexcept {
     const auto value = [text](std::size_t at) -> std::uint64_t {
         return hex_values[static_cast<unsigned char>(text[at])];
     };
@@ -15549,7 +16160,7 @@ constexpr std::expected<bits128, parse_error> uuid_decode(std::string_view text,
     if (seen > 15 || !split) [[unlikely]] {
         std::size_t at = 0;
         while (hyphens && is_uuid_hyphen(at) ? text[at] == '-' : value(at) < 16) ++at;
-        return std::unexpected(parse_error{parse_errc::invalid_character, offset + at});
+        return unexpected(parse_error{parse_errc::invalid_character, offset + at});
     }
     return bits;
 }
@@ -15557,7 +16168,7 @@ constexpr std::expected<bits128, parse_error> uuid_decode(std::string_view text,
 }
 
 // <coterie/id/detail/text_x86.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 enum class text_level : std::uint8_t {
     portable,
@@ -15569,7 +16180,7 @@ enum class text_level : std::uint8_t {
 
 #if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 [[nodiscard]] inline text_level best_text_level() noexcept {
 
@@ -15933,7 +16544,7 @@ inline bool read_uuid_text(std::string_view text, bits128& out,
 
 #else
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 [[nodiscard]] constexpr text_level best_text_level() noexcept { return text_level::portable; }
 
@@ -15955,19 +16566,18 @@ constexpr bool read_uuid_text(std::string_view, bits128&, text_level = {}) noexc
 #endif
 
 // <coterie/id/detail/text128.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 template <class Id>
-constexpr std::expected<Id, parse_error> id_of(
-    const std::expected<bits128, parse_error>& bits) noexcept {
-    if (!bits.has_value()) return std::unexpected(bits.error());
+constexpr expected<Id, parse_error> id_of(const expected<bits128, parse_error>& bits) noexcept {
+    if (!bits.has_value()) return unexpected(bits.error());
     return Id::from_words(bits->high, bits->low);
 }
 
 template <class Id, class Text>
-constexpr std::expected<Id, parse_error> parse_id(std::string_view text) noexcept {
+constexpr expected<Id, parse_error> parse_id(std::string_view text) noexcept {
     if (text.size() != Text::size) return wrong_length(text.size(), Text::size);
-    if !consteval {
+    if (!std::is_constant_evaluated()) {
         if (bits128 fast; Text::read(text, fast, best_text_level()))
             return Id::from_words(fast.high, fast.low);
     }
@@ -15981,7 +16591,7 @@ template <class Text>
 
 template <class Text>
 constexpr char* write_id(const bits128& bits, std::span<char, Text::size> out) noexcept {
-    if consteval {
+    if (std::is_constant_evaluated()) {
         Text::encode(bits, out);
     } else {
         if (!Text::write(bits, out, best_text_level())) [[unlikely]]
@@ -16000,7 +16610,7 @@ consteval Id id_literal(const char* text, std::size_t size) {
 }
 
 // <coterie/id/ulid.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 class ulid {
 public:
@@ -16009,28 +16619,28 @@ public:
 
     constexpr ulid() = default;
 
-    [[nodiscard]] static constexpr std::expected<ulid, parse_error> parse(
+    [[nodiscard]] static constexpr expected<ulid, parse_error> parse(
         std::string_view text) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<ulid, parse_error> parse_lenient(
+    [[nodiscard]] static constexpr expected<ulid, parse_error> parse_lenient(
         std::string_view text) noexcept;
 
     [[nodiscard]] static constexpr ulid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
     [[nodiscard]] static constexpr ulid from_words(std::uint64_t high, std::uint64_t low) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<ulid, id_errc> compose(
+    [[nodiscard]] static constexpr expected<ulid, id_errc> compose(
         sys_milliseconds t, std::span<const std::byte, 10> random) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<ulid, id_errc> min_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<ulid, id_errc> min_at(sys_milliseconds t) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<ulid, id_errc> max_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<ulid, id_errc> max_at(sys_milliseconds t) noexcept;
 
     [[nodiscard]] constexpr sys_milliseconds timestamp() const noexcept;
 
     [[nodiscard]] constexpr std::array<std::byte, 10> random() const noexcept;
 
-    [[nodiscard]] constexpr std::expected<ulid, id_errc> successor() const noexcept;
+    [[nodiscard]] constexpr expected<ulid, id_errc> successor() const noexcept;
 
     [[nodiscard]] constexpr std::array<std::byte, 16> bytes() const noexcept {
         return bits_.bytes();
@@ -16068,8 +16678,7 @@ struct ulid_text {
     static constexpr auto write = write_ulid_text;
     static constexpr auto read = read_ulid_text;
 
-    static constexpr std::expected<bits128, parse_error> decode_lenient(
-        std::string_view text) noexcept {
+    static constexpr expected<bits128, parse_error> decode_lenient(std::string_view text) noexcept {
         if (text.size() != size) return wrong_length(text.size(), size);
         return crockford_decode<crockford_aliases::i_l_o>(text);
     }
@@ -16077,11 +16686,11 @@ struct ulid_text {
 
 }
 
-constexpr std::expected<ulid, parse_error> ulid::parse(std::string_view text) noexcept {
+constexpr expected<ulid, parse_error> ulid::parse(std::string_view text) noexcept {
     return detail::parse_id<ulid, detail::ulid_text>(text);
 }
 
-constexpr std::expected<ulid, parse_error> ulid::parse_lenient(std::string_view text) noexcept {
+constexpr expected<ulid, parse_error> ulid::parse_lenient(std::string_view text) noexcept {
     return detail::id_of<ulid>(detail::ulid_text::decode_lenient(text));
 }
 
@@ -16093,22 +16702,22 @@ constexpr ulid ulid::from_words(std::uint64_t high, std::uint64_t low) noexcept 
     return ulid({high, low});
 }
 
-constexpr std::expected<ulid, id_errc> ulid::min_at(sys_milliseconds t) noexcept {
+constexpr expected<ulid, id_errc> ulid::min_at(sys_milliseconds t) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16, 0);
 }
 
-constexpr std::expected<ulid, id_errc> ulid::max_at(sys_milliseconds t) noexcept {
+constexpr expected<ulid, id_errc> ulid::max_at(sys_milliseconds t) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16 | 0xFFFF, ~std::uint64_t{0});
 }
 
-constexpr std::expected<ulid, id_errc> ulid::compose(
-    sys_milliseconds t, std::span<const std::byte, 10> random) noexcept {
+constexpr expected<ulid, id_errc> ulid::compose(sys_milliseconds t,
+                                                std::span<const std::byte, 10> random) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16 | detail::load<std::uint16_t, std::endian::big>(random.data()),
                       detail::load<std::uint64_t, std::endian::big>(random.data() + 2));
 }
@@ -16124,10 +16733,10 @@ constexpr std::array<std::byte, 10> ulid::random() const noexcept {
     return out;
 }
 
-constexpr std::expected<ulid, id_errc> ulid::successor() const noexcept {
+constexpr expected<ulid, id_errc> ulid::successor() const noexcept {
     const std::uint64_t low = bits_.low + 1;
     const std::uint64_t high = bits_.high + (low == 0 ? 1 : 0);
-    if (high >> 16 != bits_.high >> 16) return std::unexpected(id_errc::no_successor);
+    if (high >> 16 != bits_.high >> 16) return unexpected(id_errc::no_successor);
     return from_words(high, low);
 }
 
@@ -16148,7 +16757,7 @@ struct std::hash<coterie::id::ulid> {
 };
 
 // <coterie/id/monotonic_options.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class tail_increment : std::uint8_t {
     random,
@@ -16170,7 +16779,7 @@ struct monotonic_options {
 }
 
 // <coterie/id/detail/monotonic_engine.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 struct bit_shape {
     unsigned key_fraction = 0;
@@ -16203,7 +16812,7 @@ public:
     }
 
     template <class Shape>
-    std::expected<typename Shape::id, id_error> try_next() noexcept {
+    expected<typename Shape::id, id_error> try_next() noexcept {
         const auto now = clock_.now();
         state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
@@ -16214,7 +16823,7 @@ public:
     }
 
     template <class Shape>
-    std::expected<typename Shape::id, id_error> next() {
+    expected<typename Shape::id, id_error> next() {
 
         const auto now = clock_.now();
         state* const s = state_.get();
@@ -16226,10 +16835,10 @@ public:
     }
 
     template <class Shape>
-    std::expected<void, id_error> next_n(std::span<typename Shape::id> out) {
+    expected<void, id_error> next_n(std::span<typename Shape::id> out) {
         for (std::size_t i = 0; i < out.size();) {
             const auto first = next<Shape>();
-            if (!first.has_value()) return std::unexpected(first.error());
+            if (!first.has_value()) return unexpected(first.error());
             out[i++] = *first;
             state& s = *state_.get();
             while (i < out.size() && bump<Shape>(s) == step::done) out[i++] = last<Shape>(s);
@@ -16376,13 +16985,13 @@ private:
     }
 
     template <class Shape>
-    std::expected<typename Shape::id, id_error> begin(state& s, std::int64_t key) noexcept {
+    expected<typename Shape::id, id_error> begin(state& s, std::int64_t key) noexcept {
         if (key >> Shape::key_fraction >> 48 != 0) {
-            return std::unexpected(id_error{id_errc::time_exhausted});
+            return unexpected(id_error{id_errc::time_exhausted});
         }
         std::uint32_t high = 0;
         std::uint64_t low = 0;
-        if (!draw(s, high) || !draw(s, low)) return std::unexpected(id_error{id_errc::no_entropy});
+        if (!draw(s, high) || !draw(s, low)) return unexpected(id_error{id_errc::no_entropy});
         high &= Shape::high_tail_mask;
         low &= Shape::low_mask;
         if (options_.headroom || Shape::counter) {
@@ -16399,10 +17008,10 @@ private:
     }
 
     template <class Shape, class Time>
-    std::expected<typename Shape::id, id_error> try_next_slowly(Time now) noexcept;
+    expected<typename Shape::id, id_error> try_next_slowly(Time now) noexcept;
 
     template <class Shape, class Time>
-    [[gnu::noinline]] std::expected<typename Shape::id, id_error> next_slowly(Time now) {
+    [[gnu::noinline]] expected<typename Shape::id, id_error> next_slowly(Time now) {
         auto id = try_next_slowly<Shape>(now);
         if (id.has_value() || !waits_for(options_.clock, id.error().code)) return id;
         return with_waiting(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
@@ -16418,10 +17027,10 @@ private:
 
 template <class Clock, class Entropy, class Sleeper>
 template <class Shape, class Time>
-std::expected<typename Shape::id, id_error>
-monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(Time now) noexcept {
+expected<typename Shape::id, id_error> monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(
+    Time now) noexcept {
     const auto fail = [](id_errc code, std::chrono::nanoseconds retry_after = {}) {
-        return std::unexpected(id_error{code, retry_after});
+        return unexpected(id_error{code, retry_after});
     };
     state* const s = state_.acquire();
     if (s == nullptr) return fail(id_errc::no_memory);
@@ -16440,7 +17049,7 @@ monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(Time now) noexcept {
 
     const auto refuse_new = [&](std::chrono::nanoseconds behind) {
         if (s->next_key >> Shape::key_fraction >> 48 != 0) return fail(id_errc::time_exhausted);
-        return std::unexpected(
+        return unexpected(
             used_up(options_.clock, allowed_, behind, until<Shape>(s->next_key, now)));
     };
     if (settled && key < last_key) {
@@ -16470,7 +17079,7 @@ monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(Time now) noexcept {
 }
 
 // <coterie/id/ulid_generator.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 using ulid_options = monotonic_options;
 
@@ -16483,13 +17092,13 @@ public:
         : engine_(options, std::forward<Clock>(clock), std::forward<Entropy>(entropy),
                   std::forward<Sleeper>(sleeper)) {}
 
-    [[nodiscard]] std::expected<ulid, id_error> next() { return engine_.template next<shape>(); }
+    [[nodiscard]] expected<ulid, id_error> next() { return engine_.template next<shape>(); }
 
-    [[nodiscard]] std::expected<ulid, id_error> try_next() noexcept {
+    [[nodiscard]] expected<ulid, id_error> try_next() noexcept {
         return engine_.template try_next<shape>();
     }
 
-    [[nodiscard]] std::expected<void, id_error> next_n(std::span<ulid> out) {
+    [[nodiscard]] expected<void, id_error> next_n(std::span<ulid> out) {
         return engine_.template next_n<shape>(out);
     }
 
@@ -16509,7 +17118,7 @@ private:
 }
 
 // <coterie/id/uuid.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class uuid_variant : std::uint8_t {
     ncs,
@@ -16535,10 +17144,10 @@ public:
 
     constexpr uuid() = default;
 
-    [[nodiscard]] static constexpr std::expected<uuid, parse_error> parse(
+    [[nodiscard]] static constexpr expected<uuid, parse_error> parse(
         std::string_view text) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<uuid, parse_error> parse_lenient(
+    [[nodiscard]] static constexpr expected<uuid, parse_error> parse_lenient(
         std::string_view text) noexcept;
 
     [[nodiscard]] static constexpr uuid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
@@ -16549,12 +17158,12 @@ public:
 
     [[nodiscard]] static constexpr uuid compose_v4(std::span<const std::byte, 16> random) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<uuid, id_errc> compose_v7(
+    [[nodiscard]] static constexpr expected<uuid, id_errc> compose_v7(
         sys_milliseconds t, std::span<const std::byte, 10> random) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<uuid, id_errc> min_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<uuid, id_errc> min_at(sys_milliseconds t) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<uuid, id_errc> max_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<uuid, id_errc> max_at(sys_milliseconds t) noexcept;
 
     [[nodiscard]] constexpr uuid_variant variant() const noexcept;
 
@@ -16564,7 +17173,7 @@ public:
 
     [[nodiscard]] constexpr std::optional<sys_milliseconds> timestamp() const noexcept;
 
-    [[nodiscard]] constexpr std::expected<uuid, id_errc> successor() const noexcept;
+    [[nodiscard]] constexpr expected<uuid, id_errc> successor() const noexcept;
 
     [[nodiscard]] constexpr ulid to_ulid() const noexcept {
         return ulid::from_words(bits_.high, bits_.low);
@@ -16590,8 +17199,8 @@ private:
 
     explicit constexpr uuid(const detail::bits128& bits) noexcept : bits_(bits) {}
 
-    static constexpr std::expected<uuid, id_errc> v7_from(sys_milliseconds t, std::uint64_t rand_a,
-                                                          std::uint64_t rand_b) noexcept;
+    static constexpr expected<uuid, id_errc> v7_from(sys_milliseconds t, std::uint64_t rand_a,
+                                                     std::uint64_t rand_b) noexcept;
 
     detail::bits128 bits_;
 };
@@ -16622,15 +17231,13 @@ struct uuid_text {
     static constexpr auto write = write_uuid_text;
     static constexpr auto read = read_uuid_text;
 
-    static constexpr std::expected<bits128, parse_error> decode(std::string_view text) noexcept {
+    static constexpr expected<bits128, parse_error> decode(std::string_view text) noexcept {
         return uuid_decode(text, true, 0);
     }
-    static constexpr std::expected<bits128, parse_error> decode_lenient(
-        std::string_view text) noexcept;
+    static constexpr expected<bits128, parse_error> decode_lenient(std::string_view text) noexcept;
 };
 
-constexpr std::expected<bits128, parse_error> uuid_text::decode_lenient(
-    std::string_view text) noexcept {
+constexpr expected<bits128, parse_error> uuid_text::decode_lenient(std::string_view text) noexcept {
     const std::size_t brace = text.starts_with('{') ? 1 : 0;
     const std::size_t prefix = has_urn_prefix(text) ? 9 : brace;
     const std::size_t digits =
@@ -16643,18 +17250,18 @@ constexpr std::expected<bits128, parse_error> uuid_text::decode_lenient(
     }
     const auto bits = uuid_decode(text.substr(prefix, end - prefix), hyphens, prefix);
     if (bits.has_value() && brace != 0 && text[end] != '}') {
-        return std::unexpected(parse_error{parse_errc::invalid_character, end});
+        return unexpected(parse_error{parse_errc::invalid_character, end});
     }
     return bits;
 }
 
 }
 
-constexpr std::expected<uuid, parse_error> uuid::parse(std::string_view text) noexcept {
+constexpr expected<uuid, parse_error> uuid::parse(std::string_view text) noexcept {
     return detail::parse_id<uuid, detail::uuid_text>(text);
 }
 
-constexpr std::expected<uuid, parse_error> uuid::parse_lenient(std::string_view text) noexcept {
+constexpr expected<uuid, parse_error> uuid::parse_lenient(std::string_view text) noexcept {
     return detail::id_of<uuid>(detail::uuid_text::decode_lenient(text));
 }
 
@@ -16674,25 +17281,25 @@ constexpr uuid uuid::compose_v4(std::span<const std::byte, 16> random) noexcept 
                       (bits.low & ~variant_bits) | rfc_variant);
 }
 
-constexpr std::expected<uuid, id_errc> uuid::v7_from(sys_milliseconds t, std::uint64_t rand_a,
-                                                     std::uint64_t rand_b) noexcept {
+constexpr expected<uuid, id_errc> uuid::v7_from(sys_milliseconds t, std::uint64_t rand_a,
+                                                std::uint64_t rand_b) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16 | 0x7000 | (rand_a & 0xFFF),
                       (rand_b & ~variant_bits) | rfc_variant);
 }
 
-constexpr std::expected<uuid, id_errc> uuid::compose_v7(
-    sys_milliseconds t, std::span<const std::byte, 10> random) noexcept {
+constexpr expected<uuid, id_errc> uuid::compose_v7(sys_milliseconds t,
+                                                   std::span<const std::byte, 10> random) noexcept {
     return v7_from(t, detail::load<std::uint16_t, std::endian::big>(random.data()),
                    detail::load<std::uint64_t, std::endian::big>(random.data() + 2));
 }
 
-constexpr std::expected<uuid, id_errc> uuid::min_at(sys_milliseconds t) noexcept {
+constexpr expected<uuid, id_errc> uuid::min_at(sys_milliseconds t) noexcept {
     return v7_from(t, 0, 0);
 }
 
-constexpr std::expected<uuid, id_errc> uuid::max_at(sys_milliseconds t) noexcept {
+constexpr expected<uuid, id_errc> uuid::max_at(sys_milliseconds t) noexcept {
     return v7_from(t, ~std::uint64_t{0}, ~std::uint64_t{0});
 }
 
@@ -16722,13 +17329,13 @@ constexpr std::optional<sys_milliseconds> uuid::timestamp() const noexcept {
         gregorian + ticks_100ns(static_cast<std::int64_t>(ticks)));
 }
 
-constexpr std::expected<uuid, id_errc> uuid::successor() const noexcept {
+constexpr expected<uuid, id_errc> uuid::successor() const noexcept {
     if (variant() != uuid_variant::rfc9562 || version() != 7) {
-        return std::unexpected(id_errc::not_time_ordered);
+        return unexpected(id_errc::not_time_ordered);
     }
     if ((~bits_.low & ~variant_bits) != 0) return from_words(bits_.high, bits_.low + 1);
     if ((~bits_.high & 0xFFF) != 0) return from_words(bits_.high + 1, rfc_variant);
-    return std::unexpected(id_errc::no_successor);
+    return unexpected(id_errc::no_successor);
 }
 
 constexpr char* uuid::to_chars(std::span<char, max_text_size> out) const noexcept {
@@ -16748,7 +17355,7 @@ struct std::hash<coterie::id::uuid> {
 };
 
 // <coterie/id/uuid_v7_generator.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class uuid_v7_method : std::uint8_t {
     fixed_length_counter,
@@ -16781,15 +17388,15 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
-    [[nodiscard]] std::expected<uuid, id_error> next() {
+    [[nodiscard]] expected<uuid, id_error> next() {
         return by_method([this]<class Shape>() { return engine_.template next<Shape>(); });
     }
 
-    [[nodiscard]] std::expected<uuid, id_error> try_next() noexcept {
+    [[nodiscard]] expected<uuid, id_error> try_next() noexcept {
         return by_method([this]<class Shape>() { return engine_.template try_next<Shape>(); });
     }
 
-    [[nodiscard]] std::expected<void, id_error> next_n(std::span<uuid> out) {
+    [[nodiscard]] expected<void, id_error> next_n(std::span<uuid> out) {
         return by_method(
             [this, out]<class Shape>() { return engine_.template next_n<Shape>(out); });
     }
@@ -16832,13 +17439,13 @@ private:
 }
 
 // <coterie/id/generate.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
-[[nodiscard]] inline std::expected<ulid, id_error> generate_ulid();
+[[nodiscard]] inline expected<ulid, id_error> generate_ulid();
 
-[[nodiscard]] inline std::expected<uuid, id_error> generate_uuid_v7();
+[[nodiscard]] inline expected<uuid, id_error> generate_uuid_v7();
 
-[[nodiscard]] inline std::expected<uuid, id_error> generate_uuid_v4();
+[[nodiscard]] inline expected<uuid, id_error> generate_uuid_v4();
 
 inline void reseed_this_thread() noexcept;
 
@@ -16897,23 +17504,23 @@ inline constexpr auto next_or_restart = [](auto& ids) {
     return made;
 };
 
-inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
+inline expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
-    if (!entropy.fill(bytes).has_value()) return std::unexpected(id_error{id_errc::no_entropy});
+    if (!entropy.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
     return uuid::compose_v4(bytes);
 }
 
 }
 
-inline std::expected<ulid, id_error> generate_ulid() {
+inline expected<ulid, id_error> generate_ulid() {
     return detail::with_this_threads(&detail::thread_generators::ulids, detail::next_or_restart);
 }
 
-inline std::expected<uuid, id_error> generate_uuid_v7() {
+inline expected<uuid, id_error> generate_uuid_v7() {
     return detail::with_this_threads(&detail::thread_generators::uuids, detail::next_or_restart);
 }
 
-inline std::expected<uuid, id_error> generate_uuid_v4() {
+inline expected<uuid, id_error> generate_uuid_v4() {
     return detail::with_this_threads(&detail::thread_generators::entropy, [](os_entropy& entropy) {
         return detail::make_uuid_v4(entropy);
     });
@@ -16929,48 +17536,48 @@ inline void reseed_this_thread() noexcept {
 }
 
 // <coterie/id/generate_at.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 template <class Duration>
-[[nodiscard]] std::expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t);
+[[nodiscard]] expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t);
 
 template <class Duration>
-[[nodiscard]] std::expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t);
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t);
 
 namespace detail {
 
 template <class Id, class Duration, class Compose>
-std::expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose compose) {
+expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose compose) {
 
     const double seconds = std::chrono::duration<double>(t.time_since_epoch()).count();
-    if (seconds < 0) return std::unexpected(id_error{id_errc::before_epoch});
-    if (!(seconds < 1e12)) return std::unexpected(id_error{id_errc::time_exhausted});
+    if (seconds < 0) return unexpected(id_error{id_errc::before_epoch});
+    if (!(seconds < 1e12)) return unexpected(id_error{id_errc::time_exhausted});
 
     std::array<std::byte, 10> random{};
     const auto fill = [&random](os_entropy& entropy) { return entropy.fill(random); };
     if (!with_this_threads(&thread_generators::entropy, fill).has_value())
-        return std::unexpected(id_error{id_errc::no_entropy});
+        return unexpected(id_error{id_errc::no_entropy});
     const auto made = compose(std::chrono::time_point_cast<std::chrono::milliseconds>(t), random);
-    if (!made.has_value()) return std::unexpected(id_error{made.error()});
+    if (!made.has_value()) return unexpected(id_error{made.error()});
     return *made;
 }
 
 }
 
 template <class Duration>
-std::expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t) {
+expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t) {
     return detail::compose_at<ulid>(t, ulid::compose);
 }
 
 template <class Duration>
-std::expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t) {
+expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t) {
     return detail::compose_at<uuid>(t, uuid::compose_v7);
 }
 
 }
 
 // <coterie/id/layout.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class field_role : std::uint8_t {
     unused,
@@ -17103,7 +17710,7 @@ struct layout_check {
 }
 
 // <coterie/id/detail/field_places.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 template <std::size_t N>
 struct fixed_string {
@@ -17147,7 +17754,7 @@ concept has_field = field_index<Layout>(Name.view()) < Layout::fields.size();
 }
 
 // <coterie/id/snowflake.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 namespace detail {
 
@@ -17186,29 +17793,27 @@ public:
 
     constexpr snowflake() = default;
 
-    [[nodiscard]] static constexpr std::expected<snowflake, parse_error> from_value(
+    [[nodiscard]] static constexpr expected<snowflake, parse_error> from_value(
         std::uint64_t value) noexcept;
 
     [[nodiscard]] static consteval snowflake constant(std::uint64_t value);
 
-    [[nodiscard]] static constexpr std::expected<snowflake, parse_error> parse(
+    [[nodiscard]] static constexpr expected<snowflake, parse_error> parse(
         std::string_view text) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<snowflake, parse_error> from_bytes(
+    [[nodiscard]] static constexpr expected<snowflake, parse_error> from_bytes(
         std::span<const std::byte, 8> bytes) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<snowflake, id_errc> compose(
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> compose(
         sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept;
 
-    [[nodiscard]] static constexpr std::expected<snowflake, id_errc> min_at(
-        sys_milliseconds t) noexcept
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> min_at(sys_milliseconds t) noexcept
         requires(sorts_by_time)
     {
         return compose(t, 0, 0);
     }
 
-    [[nodiscard]] static constexpr std::expected<snowflake, id_errc> max_at(
-        sys_milliseconds t) noexcept
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> max_at(sys_milliseconds t) noexcept
         requires(sorts_by_time)
     {
         return compose(t, detail::ones(node_bits), detail::ones(sequence_bits));
@@ -17320,9 +17925,9 @@ constexpr std::uint64_t place_role(field_role role, std::uint64_t value) noexcep
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_value(
+constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_value(
     std::uint64_t value) noexcept {
-    if ((value & ~max_value) != 0) return std::unexpected(parse_error{parse_errc::out_of_range, 0});
+    if ((value & ~max_value) != 0) return unexpected(parse_error{parse_errc::out_of_range, 0});
     return snowflake(value);
 }
 
@@ -17333,7 +17938,7 @@ consteval snowflake<Layout> snowflake<Layout>::constant(std::uint64_t value) {
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
+constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
     std::string_view text) noexcept {
     if (text.empty() || text.size() > max_text_size) {
         return detail::wrong_length(text.size(), max_text_size);
@@ -17342,35 +17947,35 @@ constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse
     bool overflow = false;
     for (std::size_t i = 0; i < text.size(); ++i) {
         if (text[i] < '0' || text[i] > '9') {
-            return std::unexpected(parse_error{parse_errc::invalid_character, i});
+            return unexpected(parse_error{parse_errc::invalid_character, i});
         }
         const auto digit = static_cast<std::uint64_t>(text[i] - '0');
         overflow = overflow || value > (~std::uint64_t{0} - digit) / 10;
         value = value * 10 + digit;
     }
     if (text.size() > 1 && text.front() == '0') {
-        return std::unexpected(parse_error{parse_errc::not_canonical, 0});
+        return unexpected(parse_error{parse_errc::not_canonical, 0});
     }
-    if (overflow) return std::unexpected(parse_error{parse_errc::out_of_range, 0});
+    if (overflow) return unexpected(parse_error{parse_errc::out_of_range, 0});
     return from_value(value);
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes(
+constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes(
     std::span<const std::byte, 8> bytes) noexcept {
     return from_value(detail::load<std::uint64_t, std::endian::big>(bytes.data()));
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, id_errc> snowflake<Layout>::compose(
+constexpr expected<snowflake<Layout>, id_errc> snowflake<Layout>::compose(
     sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept {
     constexpr sys_milliseconds epoch = Layout::epoch;
-    if (t < epoch) return std::unexpected(id_errc::before_epoch);
+    if (t < epoch) return unexpected(id_errc::before_epoch);
     const auto units = static_cast<std::uint64_t>((t - epoch).count()) /
                        static_cast<std::uint64_t>(detail::unit_ms<Layout>);
-    if (units > detail::ones(timestamp_bits)) return std::unexpected(id_errc::time_exhausted);
-    if (node > detail::ones(node_bits)) return std::unexpected(id_errc::node_too_large);
-    if (sequence > detail::ones(sequence_bits)) return std::unexpected(id_errc::sequence_too_large);
+    if (units > detail::ones(timestamp_bits)) return unexpected(id_errc::time_exhausted);
+    if (node > detail::ones(node_bits)) return unexpected(id_errc::node_too_large);
+    if (sequence > detail::ones(sequence_bits)) return unexpected(id_errc::sequence_too_large);
 
     return snowflake(detail::place_role<Layout>(field_role::timestamp, units) |
                      detail::place_role<Layout>(field_role::node, node) |
@@ -17429,7 +18034,7 @@ struct std::hash<coterie::id::snowflake<Layout>> {
 };
 
 // <coterie/id/layouts.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 namespace layouts {
 
@@ -17522,7 +18127,7 @@ consteval auto operator""_js_safe53(unsigned long long value) {
 }
 
 // <coterie/id/lease.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 struct worker_lease {
     std::uint64_t worker = 0;
@@ -17606,7 +18211,7 @@ using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by
 }
 
 // <coterie/id/detail/offered_leases.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 class offered_leases {
 public:
@@ -17656,7 +18261,7 @@ private:
 }
 
 // <coterie/core/detail/type_tag.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 consteval const char* text_with_name_of() {
@@ -17682,7 +18287,14 @@ template <class T>
 }
 
 // <coterie/id/detail/process_words.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::COTERIE_DETAIL_SHARED_ABI::id::detail {
+
+template <std::uint64_t Number, std::size_t Size>
+COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_words[Size]{};
+
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 template <class Clock, class C = std::remove_cvref_t<Clock>>
 concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
@@ -17694,7 +18306,13 @@ consteval std::uint64_t layout_number() {
     const auto add = [&](auto x) {
         number = coterie::detail::mix64(number + 1 + static_cast<std::uint64_t>(x));
     };
-    for (const char* c = coterie::detail::text_with_name_of<Layout>(); *c != 0; ++c) add(*c);
+
+    constexpr std::string_view mode = "_cxx20";
+    std::string_view name = coterie::detail::text_with_name_of<Layout>();
+    for (; !name.empty(); name.remove_prefix(1)) {
+        if (name.starts_with(mode)) name.remove_prefix(mode.size());
+        add(name.front());
+    }
 
     add(unit_ms<Layout>);
     add(Layout::epoch.time_since_epoch().count());
@@ -17705,16 +18323,13 @@ consteval std::uint64_t layout_number() {
     return number;
 }
 
-template <std::uint64_t Number, std::size_t Size>
-COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_words[Size]{};
-
 template <class Layout>
 std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
     constexpr unsigned bits = role_bits<Layout>(field_role::node);
     constexpr std::size_t size = bits < 13 ? std::size_t{8} << bits : 65'536;
 
     static constinit std::atomic<std::uint64_t>* words =
-        process_words<layout_number<Layout>(), size>;
+        v0::id::detail::process_words<layout_number<Layout>(), size>;
 
     return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
 }
@@ -17722,7 +18337,7 @@ std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
 }
 
 // <coterie/id/snowflake_generator.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 enum class sequence_start : std::uint8_t {
     zero,
@@ -17820,51 +18435,51 @@ public:
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
 
-    [[nodiscard]] std::expected<id_type, id_error> next() {
+    [[nodiscard]] expected<id_type, id_error> next() {
         if (std::uint64_t number = 0; claim_soon(number)) [[likely]]
             return assemble(number);
         const auto claimed = claim_waiting(1);
         if (!claimed.has_value()) [[unlikely]]
-            return std::unexpected(claimed.error());
+            return unexpected(claimed.error());
         return assemble(claimed->first);
     }
 
-    [[nodiscard]] std::expected<id_type, id_error> try_next() {
+    [[nodiscard]] expected<id_type, id_error> try_next() {
         if (std::uint64_t number = 0; claim_soon(number)) [[likely]]
             return assemble(number);
         const auto claimed = claim(1);
         if (!claimed.has_value()) [[unlikely]]
-            return std::unexpected(claimed.error());
+            return unexpected(claimed.error());
         return assemble(claimed->first);
     }
 
-    [[nodiscard]] std::expected<void, id_error> next_n(std::span<id_type> out);
+    [[nodiscard]] expected<void, id_error> next_n(std::span<id_type> out);
 
-    [[nodiscard]] std::expected<block_type, id_error> reserve(std::size_t n) {
+    [[nodiscard]] expected<block_type, id_error> reserve(std::size_t n) {
         COTERIE_ASSERT(n > 0);
         const auto claimed = claim_waiting(n);
         if (!claimed.has_value()) [[unlikely]]
-            return std::unexpected(claimed.error());
+            return unexpected(claimed.error());
         return block_type(assemble(claimed->first), claimed->size, home_, adoption_);
     }
 
-    std::expected<void, id_error> adopt(Lease lease)
+    expected<void, id_error> adopt(Lease lease)
         requires(!std::is_reference_v<Lease>)
     {
         lease_ = std::move(lease);
         return adopt();
     }
 
-    std::expected<void, id_error> adopt(Lease lease, Mark mark)
+    expected<void, id_error> adopt(Lease lease, Mark mark)
         requires(!std::is_reference_v<Lease> && !std::is_reference_v<Mark>)
     {
         mark_ = std::move(mark);
         return adopt(std::move(lease));
     }
 
-    std::expected<void, id_error> adopt();
+    expected<void, id_error> adopt();
 
-    std::expected<void, id_error> adopt(Mark mark)
+    expected<void, id_error> adopt(Mark mark)
         requires(std::is_reference_v<Lease> && !std::is_reference_v<Mark>)
     {
         mark_ = std::move(mark);
@@ -17975,9 +18590,9 @@ private:
         return false;
     }
 
-    std::expected<claimed_run, id_error> claim(std::size_t n);
+    expected<claimed_run, id_error> claim(std::size_t n);
 
-    std::expected<claimed_run, id_error> claim_waiting(std::size_t n) {
+    expected<claimed_run, id_error> claim_waiting(std::size_t n) {
         auto claimed = claim(n);
         if (claimed.has_value()) [[likely]]
             return claimed;
@@ -17985,8 +18600,8 @@ private:
         return detail::with_waiting(options_.clock, sleeper_, [this, n] { return claim(n); });
     }
 
-    std::expected<void, id_error> open(std::uint64_t unit);
-    std::expected<void, id_error> cover(std::uint64_t unit);
+    expected<void, id_error> open(std::uint64_t unit);
+    expected<void, id_error> cover(std::uint64_t unit);
 
     std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
 
@@ -18045,11 +18660,11 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::snowflake_gen
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
+expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     const auto refuse = [this](id_errc code) {
         unusable_ = code;
-        return std::unexpected(id_error{code});
+        return unexpected(id_error{code});
     };
     ++adoption_;
 
@@ -18092,12 +18707,11 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<
-    typename snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claimed_run,
-    id_error>
+expected<typename snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claimed_run,
+         id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::size_t n) {
     const auto fail = [](id_errc code, std::chrono::nanoseconds retry_after = {}) {
-        return std::unexpected(id_error{code, retry_after});
+        return unexpected(id_error{code, retry_after});
     };
     if (!is_usable()) [[unlikely]]
         return fail(unusable_);
@@ -18134,8 +18748,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
             if (settled) {
                 if (from == 0 && is_before_epoch) return fail(id_errc::before_epoch, early);
                 if (unit != last && early > allowed_.new_unit) {
-                    return std::unexpected(
-                        detail::used_up(options_.clock, allowed_, behind, early));
+                    return unexpected(detail::used_up(options_.clock, allowed_, behind, early));
                 }
                 if (behind > allowed_.same_unit) {
                     return fail(id_errc::clock_regressed, behind - allowed_.same_unit);
@@ -18147,7 +18760,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         if (is_new || is_ahead) {
             const auto opened = open(unit);
             if (!opened.has_value()) [[unlikely]]
-                return std::unexpected(opened.error());
+                return unexpected(opened.error());
         }
 
         const std::uint64_t rest_of_unit = sequence_mask - (first & sequence_mask) + 1;
@@ -18165,15 +18778,15 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(std::uint64_t unit) {
+expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(
+    std::uint64_t unit) {
     const worker_lease lease = lease_.current();
-    if (!is_same(lease, *adopted_)) return std::unexpected(id_error{id_errc::lease_expired});
+    if (!is_same(lease, *adopted_)) return unexpected(id_error{id_errc::lease_expired});
     if (lease.expires != wall_time::max()) {
         const wall_time end(
             detail::saturated(static_cast<std::uint64_t>(begin_of(unit + 1)), 1'000'000));
         if (end > lease.expires || lease.expires - end < options_.lease_margin) {
-            return std::unexpected(id_error{id_errc::lease_expired});
+            return unexpected(id_error{id_errc::lease_expired});
         }
     }
     if constexpr (!std::is_same_v<std::remove_cvref_t<Mark>, no_mark>) return cover(unit);
@@ -18183,8 +18796,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(std::uin
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(std::uint64_t unit) {
+expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(
+    std::uint64_t unit) {
 
     const std::uint64_t ahead = mark_ahead_units();
     const auto lasts = [&] {
@@ -18194,7 +18807,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(std::ui
     if (lasts()) return {};
     if (!marking_.try_acquire()) {
         if (unit < marked_.load(std::memory_order_acquire)) return {};
-        return std::unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
+        return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
     }
     bool is_covered = lasts();
     if (!is_covered) {
@@ -18205,18 +18818,18 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(std::ui
         is_covered = unit < marked_.load(std::memory_order_relaxed);
     }
     marking_.release();
-    if (!is_covered) return std::unexpected(id_error{id_errc::mark_failed});
+    if (!is_covered) return unexpected(id_error{id_errc::mark_failed});
     return {};
 }
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(std::span<id_type> out) {
+expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(
+    std::span<id_type> out) {
     while (!out.empty()) {
         auto block = reserve(out.size());
-        if (!block.has_value()) return std::unexpected(block.error());
+        if (!block.has_value()) return unexpected(block.error());
         const std::size_t size = block->size();
         for (std::size_t i = 0; i < size; ++i) out[i] = *block->next();
         out = out.subspan(size);
@@ -18227,7 +18840,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(std::s
 }
 
 // <coterie/core/detail/block_hash.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Algorithm>
 class block_hash {
@@ -18266,7 +18879,7 @@ private:
 }
 
 // <coterie/id/detail/sha1.hpp>
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 struct sha1_algorithm {
     using state = std::array<std::uint32_t, 5>;
@@ -18297,7 +18910,7 @@ using sha1 = coterie::detail::block_hash<sha1_algorithm>;
 }
 
 // <coterie/id/uuid_v5.hpp>
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 inline constexpr uuid uuid_namespace_dns = "6ba7b810-9dad-11d1-80b4-00c04fd430c8"_uuid;
 
@@ -18339,7 +18952,7 @@ constexpr uuid uuid_v5(const uuid& name_space, std::span<const std::byte> name) 
 }
 
 // <coterie/quorum/node_set.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 class node_set {
 public:
@@ -18452,7 +19065,7 @@ constexpr void node_set::append_to(Out& out) const {
 }
 
 // <coterie/quorum/expression.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 enum class expression_errc : std::uint8_t {
 
@@ -18512,7 +19125,7 @@ public:
 
     friend constexpr expression operator*(const expression& a, const expression& b);
 
-    [[nodiscard]] static constexpr std::expected<expression, expression_errc> gate(
+    [[nodiscard]] static constexpr expected<expression, expression_errc> gate(
         std::span<const expression> members, std::span<const std::uint32_t> weights,
         std::uint32_t threshold);
 
@@ -18575,16 +19188,16 @@ private:
 template <class Visit>
 constexpr void for_each_member(std::span<const element> elements, std::size_t gate, Visit visit);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> choose(
+[[nodiscard]] constexpr expected<expression, expression_errc> choose(
     std::uint32_t k, const std::vector<expression>& members);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> any_of(
+[[nodiscard]] constexpr expected<expression, expression_errc> any_of(
     const std::vector<expression>& members);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> all_of(
+[[nodiscard]] constexpr expected<expression, expression_errc> all_of(
     const std::vector<expression>& members);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> majority(
+[[nodiscard]] constexpr expected<expression, expression_errc> majority(
     const std::vector<expression>& members);
 
 struct weighted_member {
@@ -18592,7 +19205,7 @@ struct weighted_member {
     std::uint32_t weight;
 };
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> weighted(
+[[nodiscard]] constexpr expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members);
 
 [[nodiscard]] constexpr std::vector<expression> numbered_nodes(std::string_view prefix,
@@ -18631,29 +19244,29 @@ constexpr void for_each_member(std::span<const element> elements, std::size_t ga
     for (std::size_t at = gate + 1; at < end; at += elements[at].extent) visit(at);
 }
 
-constexpr std::expected<expression, expression_errc> expression::gate(
+constexpr expected<expression, expression_errc> expression::gate(
     std::span<const expression> members, std::span<const std::uint32_t> weights,
     std::uint32_t threshold) {
     COTERIE_ASSERT(members.size() == weights.size());
-    if (members.empty()) return std::unexpected(expression_errc::no_members);
+    if (members.empty()) return unexpected(expression_errc::no_members);
     std::uint64_t total = 0;
     std::size_t leaves = 0;
     std::size_t depth = 0;
     bool unit = true;
     for (std::size_t i = 0; i < members.size(); ++i) {
-        if (weights[i] == 0) return std::unexpected(expression_errc::weight_out_of_range);
+        if (weights[i] == 0) return unexpected(expression_errc::weight_out_of_range);
         total += weights[i];
         unit = unit && weights[i] == 1;
         leaves += static_cast<std::size_t>(
             std::ranges::count_if(members[i].elements_, &element::is_node));
         depth = std::max(depth, members[i].depth_);
     }
-    if (leaves > max_leaves) return std::unexpected(expression_errc::too_large);
-    if (total > max_weight) return std::unexpected(expression_errc::weight_out_of_range);
+    if (leaves > max_leaves) return unexpected(expression_errc::too_large);
+    if (total > max_weight) return unexpected(expression_errc::weight_out_of_range);
     if (threshold == 0 || threshold > total)
-        return std::unexpected(expression_errc::threshold_out_of_range);
+        return unexpected(expression_errc::threshold_out_of_range);
     if (members.size() == 1) return members[0];
-    if (depth >= max_depth) return std::unexpected(expression_errc::too_deep);
+    if (depth >= max_depth) return unexpected(expression_errc::too_deep);
 
     operation kind = operation::choose;
     if (unit && threshold == 1) kind = operation::any;
@@ -18821,34 +19434,31 @@ constexpr void expression::append_text(std::string& out, std::size_t at, operati
 
 namespace detail {
 
-constexpr std::expected<expression, expression_errc> unit_gate(std::span<const expression> members,
-                                                               std::uint32_t threshold) {
+constexpr expected<expression, expression_errc> unit_gate(std::span<const expression> members,
+                                                          std::uint32_t threshold) {
     return expression::gate(members, std::vector<std::uint32_t>(members.size(), 1), threshold);
 }
 
 }
 
-constexpr std::expected<expression, expression_errc> choose(
-    std::uint32_t k, const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> choose(std::uint32_t k,
+                                                       const std::vector<expression>& members) {
     return detail::unit_gate(members, k);
 }
 
-constexpr std::expected<expression, expression_errc> any_of(
-    const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> any_of(const std::vector<expression>& members) {
     return detail::unit_gate(members, 1);
 }
 
-constexpr std::expected<expression, expression_errc> all_of(
-    const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> all_of(const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size()));
 }
 
-constexpr std::expected<expression, expression_errc> majority(
-    const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> majority(const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size() / 2 + 1));
 }
 
-constexpr std::expected<expression, expression_errc> weighted(
+constexpr expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members) {
     std::vector<expression> expressions;
     std::vector<std::uint32_t> weights;
@@ -18872,7 +19482,7 @@ constexpr std::vector<expression> numbered_nodes(std::string_view prefix, unsign
 }
 
 // <coterie/quorum/cheapest.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 struct priced_quorum {
     double price;
@@ -18882,7 +19492,7 @@ struct priced_quorum {
 
 inline constexpr std::size_t default_effort = 1 << 20;
 
-[[nodiscard]] constexpr std::expected<priced_quorum, expression_errc> cheapest_quorum(
+[[nodiscard]] constexpr expected<priced_quorum, expression_errc> cheapest_quorum(
     const expression& e, std::span<const double> prices, std::size_t effort = default_effort);
 
 namespace detail {
@@ -18960,7 +19570,7 @@ public:
             if (each.is_node()) ++places_[each.value];
     }
 
-    [[nodiscard]] constexpr std::expected<priced_quorum, expression_errc> find(
+    [[nodiscard]] constexpr expected<priced_quorum, expression_errc> find(
         std::span<const double> prices, std::size_t effort) {
         COTERIE_ASSERT(prices.size() == places_.size());
         prices_ = prices;
@@ -18969,7 +19579,7 @@ public:
         for (std::size_t node = 0; node < prices.size(); ++node)
             if (places_[node] > 1) shares_[node] /= places_[node];
         effort_ = effort;
-        if (!search(0)) return std::unexpected(expression_errc::too_complex);
+        if (!search(0)) return unexpected(expression_errc::too_complex);
         return std::move(best_);
     }
 
@@ -19052,8 +19662,9 @@ private:
 
 }
 
-constexpr std::expected<priced_quorum, expression_errc> cheapest_quorum(
-    const expression& e, std::span<const double> prices, std::size_t effort) {
+constexpr expected<priced_quorum, expression_errc> cheapest_quorum(const expression& e,
+                                                                   std::span<const double> prices,
+                                                                   std::size_t effort) {
     return detail::cheapest_finder(e).find(prices, effort);
 }
 
@@ -19070,7 +19681,7 @@ constexpr std::expected<priced_quorum, expression_errc> cheapest_quorum(
 #define COTERIE_ROUND(x) static_cast<void>(x)
 #endif
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class...>
 inline constexpr bool is_arithmetic_exact =
@@ -19082,7 +19693,7 @@ inline constexpr bool is_arithmetic_exact =
 #endif
 
 [[nodiscard]] constexpr double unfused(double product) noexcept {
-    if !consteval {
+    if (!std::is_constant_evaluated()) {
         COTERIE_ROUND(product);
     }
     return product;
@@ -19111,7 +19722,7 @@ inline void add_multiple(double* target, double factor, const double* row,
 }
 
 // <coterie/core/detail/elementary.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 inline constexpr double ln2_high = 0x1.62e42fee00000p-1;
 inline constexpr double ln2_low = 0x1.a39ef35793c76p-33;
@@ -19202,7 +19813,7 @@ constexpr double exponential_of(double x) noexcept {
 }
 
 // <coterie/quorum/detail/elementary.hpp>
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 using coterie::detail::exponential_of;
 using coterie::detail::natural_log;
@@ -19211,20 +19822,20 @@ using coterie::detail::unfused;
 }
 
 // <coterie/quorum/analysis.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
-[[nodiscard]] constexpr std::expected<std::vector<node_set>, expression_errc> minimal_quorums(
+[[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(
     const expression& e, std::size_t effort = default_effort);
 
-[[nodiscard]] constexpr std::expected<unsigned, expression_errc> resilience(
+[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
     const expression& e, std::size_t effort = default_effort);
 
-[[nodiscard]] constexpr std::expected<double, expression_errc> availability(
+[[nodiscard]] constexpr expected<double, expression_errc> availability(
     const expression& e, std::span<const double> up, std::size_t effort = default_effort);
 
 [[nodiscard]] constexpr expression by_zone(const expression& e, std::span<const std::string> zones);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> behind_zones(
+[[nodiscard]] constexpr expected<expression, expression_errc> behind_zones(
     const expression& e, std::span<const std::string> zones);
 
 namespace detail {
@@ -19235,9 +19846,9 @@ public:
     constexpr minimal_sets(unsigned nodes, Accepts accepts, std::size_t effort)
         : nodes_(nodes), accepts_(accepts), effort_(effort) {}
 
-    [[nodiscard]] constexpr std::expected<std::vector<node_set>, expression_errc> list() {
+    [[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> list() {
         if (accepts_(node_set::all(nodes_)) && !extend(node_set(), 0))
-            return std::unexpected(expression_errc::too_complex);
+            return unexpected(expression_errc::too_complex);
         return std::move(found_);
     }
 
@@ -19281,9 +19892,9 @@ public:
             if (each.is_node() && ++places[each.value] == 2) repeated_.push_back(each.value);
     }
 
-    [[nodiscard]] constexpr std::expected<double, expression_errc> find(std::size_t effort) {
+    [[nodiscard]] constexpr expected<double, expression_errc> find(std::size_t effort) {
         if (repeated_.size() >= 63 || std::uint64_t{1} << repeated_.size() > effort)
-            return std::unexpected(expression_errc::too_complex);
+            return unexpected(expression_errc::too_complex);
         return decide(0);
     }
 
@@ -19329,14 +19940,14 @@ private:
 };
 
 template <class Leaf>
-[[nodiscard]] constexpr std::expected<expression, expression_errc> substitute(const expression& e,
-                                                                              Leaf leaf,
-                                                                              std::size_t at = 0) {
+[[nodiscard]] constexpr expected<expression, expression_errc> substitute(const expression& e,
+                                                                         Leaf leaf,
+                                                                         std::size_t at = 0) {
     const std::span<const element> elements = e.elements();
     if (elements[at].is_node()) return leaf(elements[at].value);
     std::vector<expression> members;
     std::vector<std::uint32_t> weights;
-    std::expected<expression, expression_errc> failed = std::unexpected(expression_errc{});
+    expected<expression, expression_errc> failed = unexpected(expression_errc{});
     bool ok = true;
     for_each_member(elements, at, [&](std::size_t member) {
         if (!ok) return;
@@ -19354,24 +19965,22 @@ template <class Leaf>
 
 }
 
-constexpr std::expected<std::vector<node_set>, expression_errc> minimal_quorums(
-    const expression& e, std::size_t effort) {
-    if (e.node_count() > node_set::max_nodes)
-        return std::unexpected(expression_errc::too_many_nodes);
+constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(const expression& e,
+                                                                           std::size_t effort) {
+    if (e.node_count() > node_set::max_nodes) return unexpected(expression_errc::too_many_nodes);
     const auto accepts = [&e](node_set set) { return e.is_quorum(set); };
     return detail::minimal_sets(e.node_count(), accepts, effort).list();
 }
 
-constexpr std::expected<unsigned, expression_errc> resilience(const expression& e,
-                                                              std::size_t effort) {
+constexpr expected<unsigned, expression_errc> resilience(const expression& e, std::size_t effort) {
     const auto fatal = cheapest_quorum(e.dual(), std::vector<double>(e.node_count(), 1), effort);
-    if (!fatal.has_value()) return std::unexpected(fatal.error());
+    if (!fatal.has_value()) return unexpected(fatal.error());
     return static_cast<unsigned>(fatal->nodes.size()) - 1;
 }
 
-constexpr std::expected<double, expression_errc> availability(const expression& e,
-                                                              std::span<const double> up,
-                                                              std::size_t effort) {
+constexpr expected<double, expression_errc> availability(const expression& e,
+                                                         std::span<const double> up,
+                                                         std::size_t effort) {
     return detail::availability_fold(e, up).find(effort);
 }
 
@@ -19382,8 +19991,8 @@ constexpr expression by_zone(const expression& e, std::span<const std::string> z
     return *std::move(made);
 }
 
-constexpr std::expected<expression, expression_errc> behind_zones(
-    const expression& e, std::span<const std::string> zones) {
+constexpr expected<expression, expression_errc> behind_zones(const expression& e,
+                                                             std::span<const std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     return detail::substitute(
         e, [&](unsigned node) { return expression(zones[node]) * expression(e.names()[node]); });
@@ -19392,7 +20001,7 @@ constexpr std::expected<expression, expression_errc> behind_zones(
 }
 
 // <coterie/quorum/at_least.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 [[nodiscard]] constexpr double probability_of_at_least(unsigned k, std::span<const double> events);
 
@@ -19429,7 +20038,7 @@ constexpr double probability_of_at_least(unsigned k, unsigned n, double each) {
 }
 
 // <coterie/quorum/delay.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 using delay = std::chrono::duration<double, std::milli>;
 
@@ -19511,8 +20120,7 @@ enum class delay_errc : std::uint8_t {
 class empirical {
 public:
 
-    [[nodiscard]] static constexpr std::expected<empirical, delay_errc> from(
-        std::vector<delay> samples);
+    [[nodiscard]] static constexpr expected<empirical, delay_errc> from(std::vector<delay> samples);
 
     template <random_bit_generator G>
     constexpr delay operator()(G&& random) const {
@@ -19625,10 +20233,10 @@ constexpr double pareto::cdf(delay t) const noexcept {
     return t <= minimum ? 0 : 1 - detail::exponential_of(alpha * detail::natural_log(minimum / t));
 }
 
-constexpr std::expected<empirical, delay_errc> empirical::from(std::vector<delay> samples) {
-    if (samples.empty()) return std::unexpected(delay_errc::no_samples);
+constexpr expected<empirical, delay_errc> empirical::from(std::vector<delay> samples) {
+    if (samples.empty()) return unexpected(delay_errc::no_samples);
     for (const delay d : samples)
-        if (!detail::is_delay(d)) return std::unexpected(delay_errc::not_a_delay);
+        if (!detail::is_delay(d)) return unexpected(delay_errc::not_a_delay);
     detail::sort_delays(samples);
     return empirical(std::move(samples));
 }
@@ -19641,7 +20249,7 @@ constexpr double empirical::cdf(delay t) const noexcept {
 }
 
 // <coterie/quorum/answer_time.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 template <delay_cdf D, std::size_t Extent>
 [[nodiscard]] constexpr double answered_by(unsigned r, std::span<const D, Extent> nodes, delay t) {
@@ -19694,21 +20302,21 @@ constexpr delay answer_time(unsigned r, unsigned n, const D& each, double quanti
 }
 
 // <coterie/quorum/builders.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> grid(
+[[nodiscard]] constexpr expected<expression, expression_errc> grid(
     const std::vector<expression>& members, std::size_t columns);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> tree(
+[[nodiscard]] constexpr expected<expression, expression_errc> tree(
     const std::vector<expression>& members, std::size_t arity = 2);
 
-[[nodiscard]] constexpr std::expected<expression, expression_errc> hierarchy(
+[[nodiscard]] constexpr expected<expression, expression_errc> hierarchy(
     const std::vector<expression>& members, std::size_t arity = 3);
 
-constexpr std::expected<expression, expression_errc> grid(const std::vector<expression>& members,
-                                                          std::size_t columns) {
+constexpr expected<expression, expression_errc> grid(const std::vector<expression>& members,
+                                                     std::size_t columns) {
     if (columns == 0 || members.size() % columns != 0)
-        return std::unexpected(expression_errc::threshold_out_of_range);
+        return unexpected(expression_errc::threshold_out_of_range);
     std::vector<expression> rows;
     for (auto row = members.begin(); row != members.end();) {
         const auto next = row + static_cast<std::ptrdiff_t>(columns);
@@ -19722,12 +20330,11 @@ constexpr std::expected<expression, expression_errc> grid(const std::vector<expr
 
 namespace detail {
 
-constexpr std::expected<expression, expression_errc> subtree(const std::vector<expression>& members,
-                                                             std::size_t arity, std::size_t root) {
+constexpr expected<expression, expression_errc> subtree(const std::vector<expression>& members,
+                                                        std::size_t arity, std::size_t root) {
     const std::size_t first = root * arity + 1;
     if (first >= members.size()) return members[root];
-    if (first + arity > members.size())
-        return std::unexpected(expression_errc::threshold_out_of_range);
+    if (first + arity > members.size()) return unexpected(expression_errc::threshold_out_of_range);
     const auto all = static_cast<std::uint32_t>(arity);
     std::vector<weighted_member> parts = {{members[root], all - 1}};
     for (std::size_t child = first; child < first + arity; ++child) {
@@ -19740,21 +20347,20 @@ constexpr std::expected<expression, expression_errc> subtree(const std::vector<e
 
 }
 
-constexpr std::expected<expression, expression_errc> tree(const std::vector<expression>& members,
-                                                          std::size_t arity) {
+constexpr expected<expression, expression_errc> tree(const std::vector<expression>& members,
+                                                     std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
-    if (members.empty()) return std::unexpected(expression_errc::no_members);
+    if (members.empty()) return unexpected(expression_errc::no_members);
     return detail::subtree(members, arity, 0);
 }
 
-constexpr std::expected<expression, expression_errc> hierarchy(
-    const std::vector<expression>& members, std::size_t arity) {
+constexpr expected<expression, expression_errc> hierarchy(const std::vector<expression>& members,
+                                                          std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
-    if (members.empty()) return std::unexpected(expression_errc::no_members);
+    if (members.empty()) return unexpected(expression_errc::no_members);
     std::vector<expression> level = members;
     while (level.size() > 1) {
-        if (level.size() % arity != 0)
-            return std::unexpected(expression_errc::threshold_out_of_range);
+        if (level.size() % arity != 0) return unexpected(expression_errc::threshold_out_of_range);
         std::vector<expression> above;
         for (auto group = level.begin(); group != level.end();) {
             const auto next = group + static_cast<std::ptrdiff_t>(arity);
@@ -19771,7 +20377,7 @@ constexpr std::expected<expression, expression_errc> hierarchy(
 }
 
 // <coterie/quorum/consistency_level.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 enum class consistency_level : std::uint8_t {
     one,
@@ -19845,7 +20451,7 @@ public:
 
     static constexpr std::size_t max_datacenters = 8;
 
-    [[nodiscard]] static constexpr std::expected<level_rule, level_errc> of(
+    [[nodiscard]] static constexpr expected<level_rule, level_errc> of(
         std::span<const unsigned> replicas, level_at at);
 
     [[nodiscard]] constexpr bool is_quorum(node_set answers) const noexcept {
@@ -19896,7 +20502,7 @@ struct level_miss {
     friend constexpr bool operator==(const level_miss&, const level_miss&) noexcept = default;
 };
 
-[[nodiscard]] constexpr std::expected<std::optional<level_miss>, level_errc> find_miss(
+[[nodiscard]] constexpr expected<std::optional<level_miss>, level_errc> find_miss(
     std::span<const unsigned> replicas, level_at read, level_at write);
 
 enum class level_verdict : std::uint8_t {
@@ -19914,7 +20520,7 @@ enum class level_verdict : std::uint8_t {
     return "unknown verdict";
 }
 
-[[nodiscard]] constexpr std::expected<level_verdict, level_errc> judge(
+[[nodiscard]] constexpr expected<level_verdict, level_errc> judge(
     std::span<const unsigned> replicas, consistency_level read, consistency_level write);
 
 namespace detail {
@@ -19969,14 +20575,14 @@ constexpr void level_rule::demand(level_at at) {
     needed_ = std::max(needed_, by_site);
 }
 
-constexpr std::expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
-                                                               level_at at) {
+constexpr expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
+                                                          level_at at) {
     level_rule rule;
-    if (!rule.place(replicas)) return std::unexpected(level_errc::bad_topology);
-    if (at.datacenter >= rule.size_) return std::unexpected(level_errc::unknown_datacenter);
+    if (!rule.place(replicas)) return unexpected(level_errc::bad_topology);
+    if (at.datacenter >= rule.size_) return unexpected(level_errc::unknown_datacenter);
     rule.demand(at);
     if (rule.nodes().empty() || !rule.is_quorum(rule.nodes()))
-        return std::unexpected(level_errc::too_few_replicas);
+        return unexpected(level_errc::too_few_replicas);
     return rule;
 }
 
@@ -19986,15 +20592,14 @@ constexpr node_set level_rule::nodes() const noexcept {
     return all;
 }
 
-constexpr std::expected<std::optional<level_miss>, level_errc> find_miss(
+constexpr expected<std::optional<level_miss>, level_errc> find_miss(
     std::span<const unsigned> replicas, level_at read, level_at write) {
-    if (read.level == consistency_level::any) return std::unexpected(level_errc::write_only);
-    if (is_serial(write.level) && !is_serial(read.level))
-        return std::unexpected(level_errc::not_serial);
+    if (read.level == consistency_level::any) return unexpected(level_errc::write_only);
+    if (is_serial(write.level) && !is_serial(read.level)) return unexpected(level_errc::not_serial);
     const auto reads = level_rule::of(replicas, read);
-    if (!reads.has_value()) return std::unexpected(reads.error());
+    if (!reads.has_value()) return unexpected(reads.error());
     const auto writes = level_rule::of(replicas, write);
-    if (!writes.has_value()) return std::unexpected(writes.error());
+    if (!writes.has_value()) return unexpected(writes.error());
 
     level_miss miss;
     for (std::size_t i = 0; i < reads->datacenters(); ++i) {
@@ -20010,15 +20615,15 @@ constexpr std::expected<std::optional<level_miss>, level_errc> find_miss(
     return miss;
 }
 
-constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigned> replicas,
-                                                         consistency_level read,
-                                                         consistency_level write) {
+constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> replicas,
+                                                    consistency_level read,
+                                                    consistency_level write) {
     auto found = level_verdict::everywhere;
-    if (replicas.empty()) return std::unexpected(level_errc::bad_topology);
+    if (replicas.empty()) return unexpected(level_errc::bad_topology);
     for (unsigned r = 0; r < replicas.size(); ++r) {
         for (unsigned w = 0; w < replicas.size(); ++w) {
             const auto miss = find_miss(replicas, {read, r}, {write, w});
-            if (!miss.has_value()) return std::unexpected(miss.error());
+            if (!miss.has_value()) return unexpected(miss.error());
             if (!miss->has_value()) continue;
             found =
                 std::min(found, r == w ? level_verdict::nowhere : level_verdict::one_datacenter);
@@ -20031,10 +20636,9 @@ constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigne
 #include <charconv>
 
 // <coterie/quorum/measured.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
-[[nodiscard]] inline std::expected<std::vector<delay>, parse_error> parse_delays(
-    std::string_view text);
+[[nodiscard]] inline expected<std::vector<delay>, parse_error> parse_delays(std::string_view text);
 
 namespace detail {
 
@@ -20143,7 +20747,7 @@ private:
 
 }
 
-inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_view text) {
+inline expected<std::vector<delay>, parse_error> parse_delays(std::string_view text) {
     constexpr std::string_view separators = " \t\r\n,;";
     std::vector<delay> delays;
     detail::table_detector table;
@@ -20151,7 +20755,7 @@ inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_v
     while (at < text.size()) {
         if (const std::size_t comma = detail::comma_in_number(text, at);
             comma != std::string_view::npos)
-            return std::unexpected(parse_error{parse_errc::invalid_character, comma});
+            return unexpected(parse_error{parse_errc::invalid_character, comma});
         double value = 0;
         const char* const end = text.data() + text.size();
 #ifdef __cpp_lib_to_chars
@@ -20161,14 +20765,14 @@ inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_v
 #endif
         if (failure == std::errc::invalid_argument ||
             (stop != end && separators.find(*stop) == std::string_view::npos))
-            return std::unexpected(parse_error{parse_errc::invalid_character, at});
+            return unexpected(parse_error{parse_errc::invalid_character, at});
         if (failure != std::errc{} || !detail::is_delay(delay(value)))
-            return std::unexpected(parse_error{parse_errc::out_of_range, at});
+            return unexpected(parse_error{parse_errc::out_of_range, at});
         delays.emplace_back(value);
         const auto gap = static_cast<std::size_t>(stop - text.data());
         at = text.find_first_not_of(separators, gap);
         if (table.ends_second_row(text.substr(gap, at - gap), gap, at >= text.size()))
-            return std::unexpected(parse_error{parse_errc::invalid_character, table.first_gap()});
+            return unexpected(parse_error{parse_errc::invalid_character, table.first_gap()});
     }
     return delays;
 }
@@ -20176,7 +20780,7 @@ inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_v
 }
 
 // <coterie/quorum/tally.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 template <class Q>
 concept quorum_rule = requires(const Q& rule, node_set nodes) {
@@ -20291,7 +20895,7 @@ private:
 }
 
 // <coterie/quorum/nrw.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 class findings;
 
@@ -20648,7 +21252,7 @@ constexpr void finding::append_to(Out& out) const {
 }
 
 // <coterie/quorum/detail/surviving.hpp>
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 class surviving_fold {
 public:
@@ -20663,11 +21267,10 @@ public:
     surviving_fold(const expression& e, unsigned failures)
         : elements_(e.elements().begin(), e.elements().end()), top_(failures + 1) {}
 
-    [[nodiscard]] std::expected<priced_quorum, expression_errc> find(std::span<const double> prices,
-                                                                     const std::vector<bool>& fast,
-                                                                     std::size_t effort) {
-        if (elements_.size() * options() > effort)
-            return std::unexpected(expression_errc::too_complex);
+    [[nodiscard]] expected<priced_quorum, expression_errc> find(std::span<const double> prices,
+                                                                const std::vector<bool>& fast,
+                                                                std::size_t effort) {
+        if (elements_.size() * options() > effort) return unexpected(expression_errc::too_complex);
         all_fast_ = std::ranges::all_of(fast, [](bool each) { return each; });
         prices_of_.assign(elements_.size() * options(), infinite);
         for (std::size_t at = elements_.size(); at-- > 0;) {
@@ -20680,7 +21283,7 @@ public:
             }
             const gate g = gate_at(at);
             if (g.states() > effort / g.members.size())
-                return std::unexpected(expression_errc::too_complex);
+                return unexpected(expression_errc::too_complex);
             fold(at, g);
         }
         const option whole{top_, true};
@@ -20834,7 +21437,7 @@ private:
 }
 
 // <coterie/quorum/quorum_system.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 enum class system_errc : std::uint8_t {
 
@@ -20875,7 +21478,7 @@ public:
         return {writes.dual(), writes};
     }
 
-    [[nodiscard]] static constexpr std::expected<quorum_system, system_error> make(
+    [[nodiscard]] static constexpr expected<quorum_system, system_error> make(
         const expression& reads, const expression& writes, std::size_t effort = default_effort);
 
     [[nodiscard]] constexpr const expression& reads() const noexcept { return reads_; }
@@ -20896,7 +21499,7 @@ private:
     expression writes_;
 };
 
-[[nodiscard]] constexpr std::expected<unsigned, expression_errc> resilience(
+[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
     const quorum_system& system, std::size_t effort = default_effort);
 
 template <class Out>
@@ -21000,9 +21603,9 @@ constexpr bool too_large_to_miss(const expression& reads, const expression& writ
 
 }
 
-constexpr std::expected<quorum_system, system_error> quorum_system::make(const expression& reads,
-                                                                         const expression& writes,
-                                                                         std::size_t effort) {
+constexpr expected<quorum_system, system_error> quorum_system::make(const expression& reads,
+                                                                    const expression& writes,
+                                                                    std::size_t effort) {
     std::vector<std::string> names = reads.names();
     for (const std::string& name : writes.names())
         if (reads.find(name) == reads.node_count()) names.push_back(name);
@@ -21015,14 +21618,14 @@ constexpr std::expected<quorum_system, system_error> quorum_system::make(const e
     switch (pair.search()) {
         case detail::disjoint_pair::outcome::none: return system;
         case detail::disjoint_pair::outcome::unknown:
-            return std::unexpected(system_error{system_errc::too_complex, {}, {}});
+            return unexpected(system_error{system_errc::too_complex, {}, {}});
         case detail::disjoint_pair::outcome::found: break;
     }
-    return std::unexpected(system_error{system_errc::no_intersection, pair.read(), pair.write()});
+    return unexpected(system_error{system_errc::no_intersection, pair.read(), pair.write()});
 }
 
-constexpr std::expected<unsigned, expression_errc> resilience(const quorum_system& system,
-                                                              std::size_t effort) {
+constexpr expected<unsigned, expression_errc> resilience(const quorum_system& system,
+                                                         std::size_t effort) {
     const auto reads = resilience(system.reads(), effort);
     if (!reads.has_value()) return reads;
     const auto writes = resilience(system.writes(), effort);
@@ -21033,7 +21636,7 @@ constexpr std::expected<unsigned, expression_errc> resilience(const quorum_syste
 }
 
 // <coterie/quorum/strategy.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 struct node_profile {
 
@@ -21249,7 +21852,7 @@ constexpr measures evaluate(const quorum_system& system, const workload& work,
 }
 
 // <coterie/quorum/detail/pricing.hpp>
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 class quorum_pricer {
 public:
@@ -21267,9 +21870,9 @@ public:
         latencies_.erase(std::unique(latencies_.begin(), latencies_.end()), latencies_.end());
     }
 
-    [[nodiscard]] std::expected<priced_quorum, expression_errc> find(std::span<const double> prices,
-                                                                     double latency_price,
-                                                                     std::size_t effort) {
+    [[nodiscard]] expected<priced_quorum, expression_errc> find(std::span<const double> prices,
+                                                                double latency_price,
+                                                                std::size_t effort) {
         if (latency_price == 0) return find_within(prices, latencies_.back(), effort);
         priced_quorum best{infinite, {}};
         for (const mean_time latency : latencies_) {
@@ -21285,9 +21888,8 @@ public:
 
 private:
 
-    std::expected<priced_quorum, expression_errc> find_within(std::span<const double> prices,
-                                                              mean_time latency,
-                                                              std::size_t effort) {
+    expected<priced_quorum, expression_errc> find_within(std::span<const double> prices,
+                                                         mean_time latency, std::size_t effort) {
         if (failures_ > 0 && !foldable_) return find_listed(prices, latency, effort);
         if (failures_ > 0) {
             fast_.resize(latency_.size());
@@ -21302,15 +21904,14 @@ private:
         return finder_.find(prices_, effort);
     }
 
-    std::expected<priced_quorum, expression_errc> find_listed(std::span<const double> prices,
-                                                              mean_time latency,
-                                                              std::size_t effort) {
+    expected<priced_quorum, expression_errc> find_listed(std::span<const double> prices,
+                                                         mean_time latency, std::size_t effort) {
         std::size_t at = 0;
         while (latencies_[at] < latency) ++at;
         lists_.resize(latencies_.size());
         if (!lists_[at].made) {
             auto sets = list(latency, effort);
-            if (!sets.has_value()) return std::unexpected(sets.error());
+            if (!sets.has_value()) return unexpected(sets.error());
             lists_[at] = {true, *std::move(sets)};
         }
         priced_quorum best{infinite, {}};
@@ -21326,10 +21927,10 @@ private:
         return best;
     }
 
-    [[nodiscard]] std::expected<std::vector<node_set>, expression_errc> list(
-        mean_time latency, std::size_t effort) const {
+    [[nodiscard]] expected<std::vector<node_set>, expression_errc> list(mean_time latency,
+                                                                        std::size_t effort) const {
         const auto nodes = static_cast<unsigned>(latency_.size());
-        if (nodes > node_set::max_nodes) return std::unexpected(expression_errc::too_many_nodes);
+        if (nodes > node_set::max_nodes) return unexpected(expression_errc::too_many_nodes);
         node_set fast;
         for (unsigned node = 0; node < nodes; ++node)
             if (latency_[node] <= latency) fast.insert(node);
@@ -21344,7 +21945,7 @@ private:
             return failed.has_value() && failed->price > failures_;
         };
         auto sets = minimal_sets(nodes, accepts, effort).list();
-        if (left == 0) return std::unexpected(expression_errc::too_complex);
+        if (left == 0) return unexpected(expression_errc::too_complex);
         return sets;
     }
 
@@ -21371,7 +21972,7 @@ private:
 }
 
 // <coterie/quorum/detail/simplex.hpp>
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 using coterie::detail::add_multiple;
 
@@ -21657,7 +22258,7 @@ private:
 }
 
 // <coterie/quorum/optimize.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 enum class objective : std::uint8_t {
     load,
@@ -21736,9 +22337,10 @@ struct plan {
     double gap;
 };
 
-[[nodiscard]] inline std::expected<plan, optimize_error> optimize(
-    const quorum_system& system, objective goal, const workload& work, const limits& within = {},
-    std::size_t effort = default_effort);
+[[nodiscard]] inline expected<plan, optimize_error> optimize(const quorum_system& system,
+                                                             objective goal, const workload& work,
+                                                             const limits& within = {},
+                                                             std::size_t effort = default_effort);
 
 template <class Out>
 constexpr void optimize_error::append_to(Out& out) const {
@@ -21789,17 +22391,17 @@ public:
         latency_.limit = within.latency.value_or(mean_time{0}).count();
     }
 
-    [[nodiscard]] std::expected<plan, optimize_error> run() {
+    [[nodiscard]] expected<plan, optimize_error> run() {
         for (const criterion* c : {&load_, &network_, &latency_})
             if (c->limited && c->is_goal) return failure(optimize_errc::invalid_limit);
-        if (auto done = start(); !done.has_value()) return std::unexpected(done.error());
+        if (auto done = start(); !done.has_value()) return unexpected(done.error());
         plan played = played_plan();
         const bool unlimited = !load_.limited && !network_.limited && !latency_.limited;
         if (unlimited && played.gap <= converged) return played;
         set_scales(objective_of(played.cost, goal_));
         build_program();
         if (program_.cost() > 0) {
-            if (auto done = improve(); !done.has_value()) return std::unexpected(done.error());
+            if (auto done = improve(); !done.has_value()) return unexpected(done.error());
             if (program_.cost() > feasible) return binding_limits();
         }
         program_.set_repairing(false);
@@ -21836,8 +22438,8 @@ private:
     static constexpr double enough = 1e-9;
     static constexpr double converged = 1e-12;
 
-    static std::unexpected<optimize_error> failure(optimize_errc code) {
-        return std::unexpected(optimize_error{code});
+    static unexpected<optimize_error> failure(optimize_errc code) {
+        return unexpected(optimize_error{code});
     }
 
     [[nodiscard]] static std::size_t load_rows(const quorum_system& system, objective goal,
@@ -21863,7 +22465,7 @@ private:
         return static_cast<std::uint32_t>(load_rows() + (is_read ? 0 : 1));
     }
 
-    std::expected<void, optimize_error> start() {
+    expected<void, optimize_error> start() {
         if (failures_ >= nodes_) return failure(optimize_errc::not_resilient);
         if (rows_ > max_rows) return failure(optimize_errc::too_complex);
         for (const bool is_read : {true, false}) {
@@ -21877,7 +22479,7 @@ private:
         return {};
     }
 
-    std::expected<void, optimize_error> play() {
+    expected<void, optimize_error> play() {
         std::vector<double> units[2];
         for (const bool is_read : {true, false})
             for (unsigned node = 0; node < nodes_; ++node) {
@@ -22021,7 +22623,7 @@ private:
     }
     [[nodiscard]] quorum_pricer& pricer(bool is_read) { return is_read ? reads_ : writes_; }
 
-    std::expected<void, optimize_error> improve() {
+    expected<void, optimize_error> improve() {
         for (std::size_t round = 0; round < max_rounds; ++round) {
             if (!program_.solve(max_rounds)) return failure(optimize_errc::too_complex);
             const std::vector<double> duals = program_.duals();
@@ -22075,7 +22677,7 @@ private:
         return sum;
     }
 
-    std::expected<priced_quorum, expression_errc> find_cheapest(bool is_read) {
+    expected<priced_quorum, expression_errc> find_cheapest(bool is_read) {
         const double part = is_read ? read_fraction_ : 1 - read_fraction_;
         node_prices_.assign(nodes_, unfused(network_.price * network_.scale * part));
         for (std::size_t share = 0; load_.matters() && share < shares_.size(); ++share)
@@ -22085,12 +22687,12 @@ private:
         return pricer(is_read).find(node_prices_, latency_.price * latency_.scale * part, effort_);
     }
 
-    [[nodiscard]] std::expected<plan, optimize_error> binding_limits() const {
+    [[nodiscard]] expected<plan, optimize_error> binding_limits() const {
         optimize_error error{optimize_errc::infeasible};
         error.load = load_.limited && load_.price > feasible;
         error.network_load = network_.limited && network_.price > feasible;
         error.latency = latency_.limited && latency_.price > feasible;
-        return std::unexpected(error);
+        return unexpected(error);
     }
 
     [[nodiscard]] strategy strategy_of(const std::vector<double>& how_often) const {
@@ -22124,10 +22726,10 @@ private:
                keeps(latency_, cost.latency.count());
     }
 
-    [[nodiscard]] std::expected<plan, optimize_error> best_plan() {
+    [[nodiscard]] expected<plan, optimize_error> best_plan() {
         for (int attempt = 0; attempt < 4; ++attempt) {
             if (attempt > 0) program_.refactor();
-            if (auto done = improve(); !done.has_value()) return std::unexpected(done.error());
+            if (auto done = improve(); !done.has_value()) return unexpected(done.error());
             std::vector<double> values(program_.column_count(), 0);
             for (std::size_t row = 0; row < rows_; ++row)
                 if (program_.value_at(row) > converged)
@@ -22167,20 +22769,20 @@ private:
 
 }
 
-inline std::expected<plan, optimize_error> optimize(const quorum_system& system, objective goal,
-                                                    const workload& work, const limits& within,
-                                                    std::size_t effort) {
+inline expected<plan, optimize_error> optimize(const quorum_system& system, objective goal,
+                                               const workload& work, const limits& within,
+                                               std::size_t effort) {
     if (!work.valid_for(system.node_count()))
-        return std::unexpected(optimize_error{optimize_errc::invalid_workload});
+        return unexpected(optimize_error{optimize_errc::invalid_workload});
     if (within.find_bad() != nullptr)
-        return std::unexpected(optimize_error{optimize_errc::invalid_limit});
+        return unexpected(optimize_error{optimize_errc::invalid_limit});
     return detail::optimizer(system, goal, work, within, effort).run();
 }
 
 }
 
 // <coterie/quorum/pacelc.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 enum class pacelc_errc : std::uint8_t {
 
@@ -22202,11 +22804,10 @@ class network {
 public:
     static constexpr std::size_t max_zones = level_rule::max_datacenters;
 
-    [[nodiscard]] static constexpr std::expected<network, pacelc_errc> uniform(
+    [[nodiscard]] static constexpr expected<network, pacelc_errc> uniform(
         std::span<const unsigned> replicas, delay within, delay across);
 
-    constexpr std::expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b,
-                                                         delay one_way);
+    constexpr expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b, delay one_way);
 
     [[nodiscard]] constexpr std::size_t zones() const noexcept { return zones_; }
 
@@ -22276,12 +22877,12 @@ enum class choice : std::uint8_t {
 class pacelc {
 public:
 
-    [[nodiscard]] static constexpr std::expected<pacelc, pacelc_errc> of(const nrw& c,
-                                                                         const network& net);
+    [[nodiscard]] static constexpr expected<pacelc, pacelc_errc> of(const nrw& c,
+                                                                    const network& net);
 
-    [[nodiscard]] static constexpr std::expected<pacelc, pacelc_errc> of(consistency_level read,
-                                                                         consistency_level write,
-                                                                         const network& net);
+    [[nodiscard]] static constexpr expected<pacelc, pacelc_errc> of(consistency_level read,
+                                                                    consistency_level write,
+                                                                    const network& net);
 
     template <quorum_rule Read, quorum_rule Write>
     [[nodiscard]] static constexpr pacelc of(const Read& read, const Write& write, bool they_meet,
@@ -22372,28 +22973,28 @@ constexpr const char* letter_of(choice c, const char* other) noexcept {
 
 }
 
-constexpr std::expected<network, pacelc_errc> network::uniform(std::span<const unsigned> replicas,
-                                                               delay within, delay across) {
+constexpr expected<network, pacelc_errc> network::uniform(std::span<const unsigned> replicas,
+                                                          delay within, delay across) {
     network net;
     unsigned total = 0;
     if (replicas.empty() || replicas.size() > max_zones)
-        return std::unexpected(pacelc_errc::bad_network);
+        return unexpected(pacelc_errc::bad_network);
     for (const unsigned count : replicas) {
-        if (count > node_set::max_nodes - total) return std::unexpected(pacelc_errc::bad_network);
+        if (count > node_set::max_nodes - total) return unexpected(pacelc_errc::bad_network);
         total += count;
         net.replicas_[net.zones_++] = count;
     }
     if (total == 0 || !detail::is_delay(within) || !detail::is_delay(across))
-        return std::unexpected(pacelc_errc::bad_network);
+        return unexpected(pacelc_errc::bad_network);
     for (std::size_t a = 0; a < net.zones_; ++a)
         for (std::size_t b = 0; b < net.zones_; ++b) net.one_way_[a][b] = a == b ? within : across;
     return net;
 }
 
-constexpr std::expected<void, pacelc_errc> network::set_delay(std::size_t a, std::size_t b,
-                                                              delay one_way) {
+constexpr expected<void, pacelc_errc> network::set_delay(std::size_t a, std::size_t b,
+                                                         delay one_way) {
     if (a >= zones_ || b >= zones_ || !detail::is_delay(one_way))
-        return std::unexpected(pacelc_errc::bad_network);
+        return unexpected(pacelc_errc::bad_network);
     one_way_[a][b] = one_way_[b][a] = one_way;
     return {};
 }
@@ -22447,17 +23048,16 @@ constexpr pacelc pacelc::of(const Read& read, const Write& write, bool they_meet
                        net);
 }
 
-constexpr std::expected<pacelc, pacelc_errc> pacelc::of(const nrw& c, const network& net) {
+constexpr expected<pacelc, pacelc_errc> pacelc::of(const nrw& c, const network& net) {
     if (!c.is_valid() || c.n != net.nodes().size())
-        return std::unexpected(pacelc_errc::bad_configuration);
+        return unexpected(pacelc_errc::bad_configuration);
     return of(c.read_rule(), c.write_rule(), c.reads_meet_writes(), net);
 }
 
-constexpr std::expected<pacelc, pacelc_errc> pacelc::of(consistency_level read,
-                                                        consistency_level write,
-                                                        const network& net) {
+constexpr expected<pacelc, pacelc_errc> pacelc::of(consistency_level read, consistency_level write,
+                                                   const network& net) {
     const auto verdict = judge(net.replicas(), read, write);
-    if (!verdict.has_value()) return std::unexpected(pacelc_errc::bad_configuration);
+    if (!verdict.has_value()) return unexpected(pacelc_errc::bad_configuration);
     const auto rule_in = [&net](consistency_level level) {
         return [&net, level](unsigned zone, node_set nodes) {
             return level_rule::of(net.replicas(), {level, zone})->is_quorum(nodes);
@@ -22509,7 +23109,7 @@ constexpr void pacelc::append_to(Out& out) const {
 }
 
 // <coterie/quorum/parse.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 enum class syntax_errc : std::uint8_t {
 
@@ -22571,9 +23171,9 @@ struct syntax_error {
 
 inline constexpr std::size_t max_text = std::size_t{1} << 18;
 
-[[nodiscard]] constexpr std::expected<expression, syntax_error> parse(std::string_view text);
+[[nodiscard]] constexpr expected<expression, syntax_error> parse(std::string_view text);
 
-[[nodiscard]] constexpr std::expected<expression, syntax_error> parse(
+[[nodiscard]] constexpr expected<expression, syntax_error> parse(
     std::string_view text, const std::vector<std::string>& names);
 
 namespace detail {
@@ -22584,7 +23184,7 @@ public:
                                 bool any_name)
         : text_(text), names_(names), name_count_(names.size()), any_name_(any_name) {}
 
-    [[nodiscard]] constexpr std::expected<expression, syntax_error> read() {
+    [[nodiscard]] constexpr expected<expression, syntax_error> read() {
         std::vector<expression> whole;
         if (text_.size() > max_text) {
             at_ = max_text;
@@ -22593,7 +23193,7 @@ public:
             skip_space();
             if (at_ < text_.size()) fail(syntax_errc::expected_operator);
         }
-        if (failed_) return std::unexpected(error_);
+        if (failed_) return unexpected(error_);
         return std::move(whole.front());
     }
 
@@ -22775,12 +23375,12 @@ private:
 
 }
 
-constexpr std::expected<expression, syntax_error> parse(std::string_view text) {
+constexpr expected<expression, syntax_error> parse(std::string_view text) {
     return detail::expression_parser(text, {}, true).read();
 }
 
-constexpr std::expected<expression, syntax_error> parse(std::string_view text,
-                                                        const std::vector<std::string>& names) {
+constexpr expected<expression, syntax_error> parse(std::string_view text,
+                                                   const std::vector<std::string>& names) {
     auto parsed = detail::expression_parser(text, names, false).read();
     if (parsed.has_value()) return parsed->over(names);
     return parsed;
@@ -22789,7 +23389,7 @@ constexpr std::expected<expression, syntax_error> parse(std::string_view text,
 }
 
 // <coterie/core/detail/share.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 inline constexpr double share_noise = 0x1p-48;
 
@@ -22816,7 +23416,7 @@ inline constexpr double share_noise = 0x1p-48;
 }
 
 // <coterie/quorum/detail/lanes.hpp>
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 #if defined(__GNUC__) && (defined(__SSE2_MATH__) || defined(__aarch64__))
 
@@ -22887,7 +23487,7 @@ constexpr void store_lanes(const Real& x, double* to) noexcept {
 }
 
 // <coterie/quorum/detail/delay_batch.hpp>
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 class delay_batch {
 public:
@@ -22983,7 +23583,7 @@ private:
 };
 
 constexpr void delay_batch::finish() noexcept {
-    if consteval {
+    if (std::is_constant_evaluated()) {
         take_logarithms<double>();
         take_powers<double>();
     } else {
@@ -22996,7 +23596,7 @@ constexpr void delay_batch::finish() noexcept {
 }
 
 // <coterie/quorum/pbs.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 struct replica_delays {
     delay write{};
@@ -23224,7 +23824,7 @@ constexpr double older_read_probability(const nrw& c, double writes_per_read) {
 }
 
 // <coterie/quorum/search.hpp>
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 struct search_goal {
     objective what = objective::load;
@@ -23267,8 +23867,8 @@ public:
         plan best;
     };
 
-    [[nodiscard]] static std::expected<search, search_errc> start(
-        const std::vector<std::string>& names, search_goal goal);
+    [[nodiscard]] static expected<search, search_errc> start(const std::vector<std::string>& names,
+                                                             search_goal goal);
 
     bool step();
 
@@ -23379,17 +23979,16 @@ inline std::vector<expression> canonical_expressions(const std::vector<std::stri
     return all;
 }
 
-inline std::expected<search, search_errc> search::start(const std::vector<std::string>& names,
-                                                        search_goal goal) {
-    if (names.empty()) return std::unexpected(search_errc::no_nodes);
-    if (names.size() > detail::max_search_nodes)
-        return std::unexpected(search_errc::too_many_nodes);
+inline expected<search, search_errc> search::start(const std::vector<std::string>& names,
+                                                   search_goal goal) {
+    if (names.empty()) return unexpected(search_errc::no_nodes);
+    if (names.size() > detail::max_search_nodes) return unexpected(search_errc::too_many_nodes);
     std::vector<std::string> sorted = names;
     std::ranges::sort(sorted);
     if (std::ranges::adjacent_find(sorted) != sorted.end())
-        return std::unexpected(search_errc::repeated_name);
+        return unexpected(search_errc::repeated_name);
     if (!goal.work.valid_for(static_cast<unsigned>(names.size())))
-        return std::unexpected(search_errc::invalid_workload);
+        return unexpected(search_errc::invalid_workload);
     const detail::expression_lister lister(names);
     std::vector<expression> candidates;
     for (std::size_t set = 1; set < std::size_t{1} << names.size(); ++set)
@@ -23414,7 +24013,7 @@ inline bool search::step() {
 }
 
 // <coterie/retry/call_window.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct count_window {
     std::uint32_t calls = 100;
@@ -23669,7 +24268,7 @@ concept call_window = requires(const W& w) { detail::window_for<detail::single_o
 }
 
 // <coterie/retry/adaptive_throttle.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct throttle_options {
     double k = 2;
@@ -23895,7 +24494,7 @@ using shared_cubic_throttle = detail::basic_cubic_throttle<detail::shared_by_thr
 }
 
 // <coterie/retry/deadline.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 class deadline {
 public:
@@ -23936,7 +24535,7 @@ private:
 }
 
 // <coterie/retry/error.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 enum class error_class : std::uint8_t {
     transient,
@@ -24001,7 +24600,7 @@ enum class stop_reason : std::uint8_t {
 }
 
 // <coterie/retry/backoff.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 inline constexpr std::chrono::nanoseconds automatic = std::chrono::nanoseconds::min();
 
@@ -24293,7 +24892,7 @@ constexpr std::chrono::nanoseconds decorrelated_jitter::next(state_type& state, 
 }
 
 // <coterie/retry/detail/spread.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 constexpr std::chrono::nanoseconds spread_of(std::chrono::nanoseconds asked,
                                              double share) noexcept {
@@ -24313,7 +24912,7 @@ constexpr std::chrono::nanoseconds draw_spread(std::chrono::nanoseconds range,
 }
 
 // <coterie/retry/retry_state.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <backoff_policy Backoff = exponential_backoff<>>
 struct retry_policy {
@@ -24430,12 +25029,12 @@ public:
 
     constexpr ~retry_state() { end(); }
 
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_start(steady_time now) {
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_start(steady_time now) {
         return on_wake(now, true, error_class::refused);
     }
 
     template <random_bit_generator G>
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_failure(
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_failure(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G&& random);
 
@@ -24445,9 +25044,8 @@ public:
         end();
     }
 
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_wake(steady_time now,
-                                                                            bool is_time,
-                                                                            error_class e);
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_wake(steady_time now,
+                                                                       bool is_time, error_class e);
 
     [[nodiscard]] constexpr std::uint32_t attempts() const noexcept { return attempts_; }
 
@@ -24462,7 +25060,7 @@ private:
     constexpr std::chrono::nanoseconds next_delay(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G& random);
-    constexpr std::unexpected<stop_reason> stop(error_class e, stop_reason reason);
+    constexpr unexpected<stop_reason> stop(error_class e, stop_reason reason);
     constexpr std::optional<error_class> cause() const noexcept {
         return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
     }
@@ -24489,8 +25087,7 @@ private:
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
 template <random_bit_generator G>
-constexpr std::expected<steady_time, stop_reason>
-retry_state<Backoff, Budget, Observer>::on_failure(
+constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_failure(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G&& random) {
     if (is_retryable(e)) budget_->on_failure(now, e);
@@ -24543,7 +25140,7 @@ constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
+constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
     steady_time now, bool is_time, error_class e) {
     if (is_time && deadline_.allows(now, policy_->min_attempt_time)) return now;
     tell_unsent(now);
@@ -24553,17 +25150,17 @@ constexpr std::expected<steady_time, stop_reason> retry_state<Backoff, Budget, O
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::stop(
-    error_class e, stop_reason reason) {
+constexpr unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::stop(error_class e,
+                                                                               stop_reason reason) {
     observer_->on_stop(attempts_, e, reason);
     end();
-    return std::unexpected(reason);
+    return unexpected(reason);
 }
 
 }
 
 // <coterie/retry/attempt.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct attempt {
     std::uint32_t number;
@@ -24619,7 +25216,7 @@ struct retry_environment {
 }
 
 // <coterie/retry/call_record.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <class Result>
 struct call_record {
@@ -24655,7 +25252,7 @@ struct call_ledger {
 #include <exception>
 
 // <coterie/retry/gate_outcome.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 enum class gate_kind : std::uint8_t {
     breaker,
@@ -24713,7 +25310,7 @@ struct gate_error {
 }
 
 // <coterie/retry/detail/passage.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class... Gates>
 consteval bool are_in_order() {
@@ -24792,7 +25389,7 @@ private:
 }
 
 // <coterie/retry/call_state.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -24852,8 +25449,8 @@ public:
     }
 
     template <class E>
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
-                                                                             const failure& f) {
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
+                                                                        const failure& f) {
         if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
@@ -24923,7 +25520,7 @@ private:
         }
     }
 
-    constexpr bool keep_reason(const std::expected<steady_time, stop_reason>& next) noexcept {
+    constexpr bool keep_reason(const expected<steady_time, stop_reason>& next) noexcept {
         if (!next.has_value()) reason_ = next.error();
         return next.has_value();
     }
@@ -24936,8 +25533,8 @@ private:
         return !refused_by_;
     }
 
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> next_step() const noexcept {
-        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> next_step() const noexcept {
+        if (has_ended()) return unexpected(reason_.value_or(stop_reason::cancelled));
         return retry_at_;
     }
 
@@ -24979,7 +25576,7 @@ private:
 #include <unordered_map>
 
 // <coterie/retry/detail/recency_list.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class Node>
 class recency_list {
@@ -25014,7 +25611,7 @@ private:
 }
 
 // <coterie/retry/call_store.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <class Key, class Result>
 struct stored_call {
@@ -25107,7 +25704,7 @@ private:
 }
 
 // <coterie/retry/detail/probe_slots.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 class probe_slots {
 public:
@@ -25182,7 +25779,7 @@ inline void probe_slots::clear() noexcept {
 }
 
 // <coterie/retry/circuit_breaker.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <call_window Window = count_window>
 struct breaker_options {
@@ -25283,13 +25880,12 @@ public:
     basic_circuit_breaker(const basic_circuit_breaker&) = delete;
     basic_circuit_breaker& operator=(const basic_circuit_breaker&) = delete;
 
-    [[nodiscard]] std::expected<breaker_permit, breaker_errc> try_acquire(
-        steady_time now) noexcept {
+    [[nodiscard]] expected<breaker_permit, breaker_errc> try_acquire(steady_time now) noexcept {
         const std::uint64_t word = word_.load(std::memory_order_acquire);
         if (state_of(word) == breaker_state::closed) {
             return breaker_permit{generation_of(word), 0, now, 0};
         }
-        if (const auto why = refuses(word, now)) return std::unexpected(*why);
+        if (const auto why = refuses(word, now)) return unexpected(*why);
         return try_probe(now);
     }
 
@@ -25368,7 +25964,7 @@ private:
     void open(steady_time now) noexcept;
     void settle(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
     void settle_probe(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
-    std::expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
+    expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
     bool is_too_bad(const call_tally& t, std::uint32_t of) const noexcept;
 
     breaker_options<Window> options_;
@@ -25467,15 +26063,15 @@ void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker
 }
 
 template <call_window Window, class Sharing, class Changes>
-std::expected<breaker_permit, breaker_errc>
-basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noexcept {
-    return locked([&]() -> std::expected<breaker_permit, breaker_errc> {
+expected<breaker_permit, breaker_errc> basic_circuit_breaker<Window, Sharing, Changes>::try_probe(
+    steady_time now) noexcept {
+    return locked([&]() -> expected<breaker_permit, breaker_errc> {
         std::uint64_t word = word_.load(std::memory_order_relaxed);
 
         if (state_of(word) == breaker_state::closed) {
             return breaker_permit{generation_of(word), 0, now, 0};
         }
-        if (const auto why = refuses(word, now)) return std::unexpected(*why);
+        if (const auto why = refuses(word, now)) return unexpected(*why);
         probe_slots& probes = probes_.write();
         if (state_of(word) == breaker_state::open) {
             probes.clear();
@@ -25486,7 +26082,7 @@ basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noex
         const auto slot = probes.try_lease(now, options_.probe_lease, options_.half_open_calls);
         if (!slot) {
             refuse_until(probes.earliest_end(now, options_.half_open_calls));
-            return std::unexpected(breaker_errc::probes_away);
+            return unexpected(breaker_errc::probes_away);
         }
         return breaker_permit{generation_of(word), probes.lease_of(*slot), now, *slot};
     });
@@ -25507,7 +26103,7 @@ void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_perm
 }
 
 // <coterie/retry/concurrency_budget.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -25574,7 +26170,7 @@ inline bool detail::basic_concurrency_budget<Sharing>::try_retry(steady_time, er
 }
 
 // <coterie/retry/concurrency_limit.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct concurrency_options {
 
@@ -25702,7 +26298,7 @@ inline void detail::basic_concurrency_limit<Sharing>::on_overload() noexcept {
 }
 
 // <coterie/retry/dedup_snapshot.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <class Key>
 struct dedup_snapshot {
@@ -25723,7 +26319,7 @@ struct dedup_snapshot {
 }
 
 // <coterie/retry/dedup_window.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct dedup_options {
 
@@ -25856,7 +26452,7 @@ struct coterie::codec<coterie::retry::dedup_snapshot<Key>> {
         }
     }
 
-    static std::expected<snapshot, decode_error> decode(reader& r) {
+    static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         (void)r.version(0);
         if (r.boolean()) x.forgotten_for = decode_age(r);
@@ -25904,7 +26500,7 @@ private:
 };
 
 // <coterie/retry/gate.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <class Breaker>
 struct breaker_gate {
@@ -25974,7 +26570,7 @@ struct concurrency_gate {
 }
 
 // <coterie/retry/hedging_policy.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct hedging_policy {
 
@@ -26162,7 +26758,7 @@ bool hedge_state::on_failure(steady_time now, error_class e,
 #include <initializer_list>
 
 // <coterie/retry/detail/store_writer.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 struct no_store_error {};
 
@@ -26268,7 +26864,7 @@ private:
 }
 
 // <coterie/retry/detail/table_time.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 class table_time {
 public:
@@ -26316,7 +26912,7 @@ private:
 }
 
 // <coterie/retry/idempotency_table.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 enum class claim_verdict : std::uint8_t {
     run,
@@ -26426,16 +27022,13 @@ public:
         return begin(key, fingerprint, now, steady_time::max());
     }
 
-    [[nodiscard]] std::expected<void, idempotency_errc> complete(const Key& key,
-                                                                 std::uint64_t token, Result result,
-                                                                 steady_time now);
+    [[nodiscard]] expected<void, idempotency_errc> complete(const Key& key, std::uint64_t token,
+                                                            Result result, steady_time now);
 
-    [[nodiscard]] std::expected<steady_time, idempotency_errc> renew(const Key& key,
-                                                                     std::uint64_t token,
-                                                                     steady_time now);
+    [[nodiscard]] expected<steady_time, idempotency_errc> renew(const Key& key, std::uint64_t token,
+                                                                steady_time now);
 
-    [[nodiscard]] std::expected<void, idempotency_errc> abandon(const Key& key,
-                                                                std::uint64_t token);
+    [[nodiscard]] expected<void, idempotency_errc> abandon(const Key& key, std::uint64_t token);
 
     [[nodiscard]] std::size_t size() const noexcept { return store_.size(); }
 
@@ -26444,7 +27037,7 @@ public:
     [[nodiscard]] const auto& store_error() const noexcept { return writer_.last_error(); }
 
 private:
-    using outcome = std::expected<void, idempotency_errc>;
+    using outcome = expected<void, idempotency_errc>;
 
     static constexpr claim failed_claim() noexcept {
         return {.verdict = claim_verdict::full, .has_store_failed = true};
@@ -26547,33 +27140,33 @@ const call_record<Result>* idempotency_table<Key, Result, Store>::running(const 
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::complete(
+expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::complete(
     const Key& key, std::uint64_t token, Result result, steady_time now) {
     advance(now);
     const auto* const record = running(key, token);
-    if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
+    if (record == nullptr) return unexpected(idempotency_errc::fenced);
     return put(key, {record->fingerprint, token, stamp(record->since), after(options_.remember_for),
                      std::move(result)});
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-std::expected<steady_time, idempotency_errc> idempotency_table<Key, Result, Store>::renew(
+expected<steady_time, idempotency_errc> idempotency_table<Key, Result, Store>::renew(
     const Key& key, std::uint64_t token, steady_time now) {
     advance(now);
     const auto* const record = running(key, token);
-    if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
+    if (record == nullptr) return unexpected(idempotency_errc::fenced);
     const steady_time until = after(options_.lease);
     const auto stored =
         put(key, {record->fingerprint, token, stamp(record->since), until, std::nullopt});
-    if (!stored) return std::unexpected(stored.error());
+    if (!stored) return unexpected(stored.error());
     return on_clock(until);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::abandon(
+expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::abandon(
     const Key& key, std::uint64_t token) {
     const auto* const record = running(key, token);
-    if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
+    if (record == nullptr) return unexpected(idempotency_errc::fenced);
     if constexpr (ledger_store<Store>) {
         return put(key, {record->fingerprint, token, stamp(record->since),
                          after(options_.remember_for), std::nullopt, true});
@@ -26586,13 +27179,13 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record)
     -> outcome {
     if (writer_.put(store_, ledger_, key, std::move(record))) return {};
-    return std::unexpected(idempotency_errc::store_failed);
+    return unexpected(idempotency_errc::store_failed);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::erase(const Key& key) -> outcome {
     if (writer_.erase(store_, ledger_, key)) return {};
-    return std::unexpected(idempotency_errc::store_failed);
+    return unexpected(idempotency_errc::store_failed);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -26649,7 +27242,7 @@ struct coterie::codec<coterie::retry::call_record<Result>> {
         w.boolean(x.was_abandoned);
     }
 
-    static constexpr std::expected<retry::call_record<Result>, decode_error> decode(reader& r) {
+    static constexpr expected<retry::call_record<Result>, decode_error> decode(reader& r) {
         if (r.version(1) == 1) return r.result(read_fields(r, true));
         for (search layouts(r);;) {
             const bool has_since = search::layout(r) == wire_release::commit_ec43dc4;
@@ -26688,7 +27281,7 @@ struct coterie::codec<coterie::retry::call_ledger> {
         w.svarint(x.latest.time_since_epoch().count());
         w.varint(x.last_token);
     }
-    static constexpr std::expected<retry::call_ledger, decode_error> decode(reader& r) {
+    static constexpr expected<retry::call_ledger, decode_error> decode(reader& r) {
         retry::call_ledger x;
         (void)r.version(0);
         x.horizon = steady_time(std::chrono::nanoseconds(r.svarint()));
@@ -26699,7 +27292,7 @@ struct coterie::codec<coterie::retry::call_ledger> {
 };
 
 // <coterie/retry/detail/bucket_table.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class Key>
 class bucket_table {
@@ -26795,7 +27388,7 @@ private:
 }
 
 // <coterie/retry/detail/token_meter.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 class token_meter {
 public:
@@ -26876,7 +27469,7 @@ constexpr steady_time token_meter::ready_at(std::int64_t full_at, steady_time no
 }
 
 // <coterie/retry/token_bucket.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct token_rate {
     double per_second = 1;
@@ -26968,7 +27561,7 @@ inline bool detail::basic_token_bucket<Sharing>::try_take(steady_time now,
 }
 
 // <coterie/retry/keyed_rate_limiter.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct keyed_rate_options {
 
@@ -27016,8 +27609,8 @@ public:
           hasher_{k},
           table_(o.capacity) {}
 
-    [[nodiscard]] std::expected<void, rate_refusal> try_take(const Key& key, steady_time now,
-                                                             std::uint32_t tokens = 1);
+    [[nodiscard]] expected<void, rate_refusal> try_take(const Key& key, steady_time now,
+                                                        std::uint32_t tokens = 1);
 
     [[nodiscard]] std::size_t size() const noexcept {
         const lock_holder held(lock_);
@@ -27038,8 +27631,8 @@ private:
         Sharing::lock* lock_;
     };
 
-    std::expected<void, rate_refusal> take(table::bucket& from, steady_time now,
-                                           std::uint32_t tokens) const noexcept;
+    expected<void, rate_refusal> take(table::bucket& from, steady_time now,
+                                      std::uint32_t tokens) const noexcept;
 
     token_meter meter_;
     std::int64_t protect_for_;
@@ -27060,7 +27653,7 @@ using shared_keyed_rate_limiter =
 namespace detail {
 
 template <keyed_hashable Key, class Sharing>
-std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
+expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
     const Key& key, steady_time now, std::uint32_t tokens) {
     const std::size_t hash = hasher_(key);
     {
@@ -27079,14 +27672,14 @@ std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_ta
 }
 
 template <keyed_hashable Key, class Sharing>
-std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::take(
+expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::take(
     table::bucket& from, steady_time now, std::uint32_t tokens) const noexcept {
     if (const auto next = meter_.take(from.full_at, meter_.units(now), tokens)) {
         from.full_at = *next;
         return {};
     }
     const deadline ready(meter_.ready_at(from.full_at, now, tokens));
-    return std::unexpected(rate_refusal{ready.remaining(now)});
+    return unexpected(rate_refusal{ready.remaining(now)});
 }
 
 }
@@ -27094,14 +27687,13 @@ std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::take(
 }
 
 // <coterie/retry/detail/call_result.hpp>
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class Result>
-using retried =
-    std::expected<typename Result::value_type, retry_error<typename Result::error_type>>;
+using retried = expected<typename Result::value_type, retry_error<typename Result::error_type>>;
 
 template <class Result>
-using guarded = std::expected<typename Result::value_type, gate_error<typename Result::error_type>>;
+using guarded = expected<typename Result::value_type, gate_error<typename Result::error_type>>;
 
 template <class E>
 inline constexpr bool is_gate_error = false;
@@ -27118,13 +27710,13 @@ constexpr To succeeded(Result& result) {
 }
 
 template <class Failed>
-constexpr std::unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
-    return std::unexpected(retry_error<Failed>{std::move(last), *call.reason(),
-                                               call.current().number, call.may_be_done()});
+constexpr unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
+    return unexpected(retry_error<Failed>{std::move(last), *call.reason(), call.current().number,
+                                          call.may_be_done()});
 }
 
 template <class Failed>
-constexpr std::unexpected<retry_error<Failed>> refusal(const auto& call) {
+constexpr unexpected<retry_error<Failed>> refusal(const auto& call) {
 
     if constexpr (std::is_same_v<Failed, std::error_code>) {
         return detail::ended_with(call, std::make_error_code(std::errc::timed_out));
@@ -27138,7 +27730,7 @@ constexpr std::unexpected<retry_error<Failed>> refusal(const auto& call) {
 }
 
 template <class Failed, class E>
-constexpr std::unexpected<retry_error<Failed>> last_error(const auto& call, E error) {
+constexpr unexpected<retry_error<Failed>> last_error(const auto& call, E error) {
     if constexpr (std::is_same_v<Failed, E>) {
         return detail::ended_with(call, std::move(error));
     } else {
@@ -27151,7 +27743,7 @@ constexpr std::unexpected<retry_error<Failed>> last_error(const auto& call, E er
 #include <coroutine>
 
 // <coterie/retry/retry_call.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -27193,7 +27785,7 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
 }
 
 // <coterie/retry/retry_async.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -27238,7 +27830,7 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
 }
 
 // <coterie/retry/pipeline.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <class... Gates>
 concept gates_in_order = detail::are_in_order<Gates...>();
@@ -27290,7 +27882,7 @@ private:
 }
 
 // <coterie/retry/quota_budget.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -27374,7 +27966,7 @@ inline void detail::basic_quota_budget<Sharing>::give(std::int32_t tokens) noexc
 }
 
 // <coterie/retry/ratio_budget.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -27543,7 +28135,7 @@ inline std::uint32_t detail::basic_ratio_budget<Sharing>::retries(steady_time no
 }
 
 // <coterie/retry/replay_window.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 enum class replay_verdict : std::uint8_t {
     accepted,
@@ -27606,16 +28198,16 @@ private:
 }
 
 // <coterie/retry/retry_after.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 template <class Duration>
 [[nodiscard]] constexpr std::chrono::nanoseconds retry_after_at(
     std::chrono::sys_time<Duration> date, wall_time now) noexcept;
 
-[[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
+[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
     std::string_view text, wall_time now) noexcept;
 
-[[nodiscard]] constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(
+[[nodiscard]] constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(
     std::string_view text, wall_time now) noexcept;
 
 namespace detail {
@@ -27624,7 +28216,7 @@ class http_date_reader {
 public:
     explicit constexpr http_date_reader(std::string_view text) noexcept : text_(text) {}
 
-    constexpr std::expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
+    constexpr expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
 
 private:
     static constexpr std::array<std::string_view, 7> days{
@@ -27750,7 +28342,7 @@ constexpr int http_date_reader::full_year(const date& d, std::chrono::seconds ti
     return year == latest && is_later_in_year(d, time, now) ? year - 100 : year;
 }
 
-constexpr std::expected<std::chrono::sys_seconds, parse_error> http_date_reader::read(
+constexpr expected<std::chrono::sys_seconds, parse_error> http_date_reader::read(
     wall_time now) noexcept {
     bool is_long = false, is_day = false;
     for (const std::string_view name : days) {
@@ -27778,7 +28370,7 @@ constexpr std::expected<std::chrono::sys_seconds, parse_error> http_date_reader:
     }
     if (at_ < text_.size()) fail_here();
     const auto result = has_failed_ ? std::chrono::sys_seconds{} : whole(d, time);
-    if (has_failed_) return std::unexpected(error_);
+    if (has_failed_) return unexpected(error_);
     return result;
 }
 
@@ -27800,23 +28392,23 @@ constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration
     return left.count() > 0 ? left : nanoseconds::zero();
 }
 
-constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
+constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
     std::string_view text, wall_time now) noexcept {
     constexpr std::string_view blank = " \t\r\n\f\v";
     const std::size_t first = text.find_first_not_of(blank);
     if (first == std::string_view::npos) {
-        return std::unexpected(parse_error{parse_errc::wrong_length, text.size()});
+        return unexpected(parse_error{parse_errc::wrong_length, text.size()});
     }
     const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
     if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
         auto date = parse_http_date(value, now);
         if (date) return retry_after_at(*date, now);
         date.error().position += first;
-        return std::unexpected(date.error());
+        return unexpected(date.error());
     }
     constexpr auto most_seconds =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
-    if (value == ".") return std::unexpected(parse_error{parse_errc::wrong_length, first + 1});
+    if (value == ".") return unexpected(parse_error{parse_errc::wrong_length, first + 1});
     const std::size_t point = value.find('.');
     std::int64_t seconds = 0, fraction = 0, unit = 1'000'000'000;
     bool has_rest = false;
@@ -27824,7 +28416,7 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
         if (i == point) continue;
         const char c = value[i];
         if (c < '0' || c > '9') {
-            return std::unexpected(parse_error{parse_errc::invalid_character, first + i});
+            return unexpected(parse_error{parse_errc::invalid_character, first + i});
         }
         if (i > point) {
             unit /= 10;
@@ -27840,15 +28432,15 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
     return std::chrono::seconds(seconds) + part;
 }
 
-constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(
-    std::string_view text, wall_time now) noexcept {
+constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(std::string_view text,
+                                                                          wall_time now) noexcept {
     return detail::http_date_reader(text).read(now);
 }
 
 }
 
 // <coterie/retry/token_budget.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -27923,7 +28515,7 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
 }
 
 // <coterie/retry/retry_counters.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 class retry_counters {
 public:
@@ -27998,7 +28590,7 @@ private:
 }
 
 // <coterie/retry/sequence_window.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 struct sequence_number {
     std::uint64_t epoch = 0;
@@ -28077,16 +28669,16 @@ public:
     explicit producer_sequencer(std::uint64_t epoch, const hash_key& k = default_hash_key())
         : epoch_(epoch), next_(0, {k}) {}
 
-    [[nodiscard]] std::expected<sequence_number, sequence_errc> next(const Partition& p) {
+    [[nodiscard]] expected<sequence_number, sequence_errc> next(const Partition& p) {
         std::uint64_t& sequence = next_[p];
         if (sequence == std::numeric_limits<std::uint64_t>::max()) {
-            return std::unexpected(sequence_errc::exhausted);
+            return unexpected(sequence_errc::exhausted);
         }
         return sequence_number{epoch_, sequence++};
     }
 
-    [[nodiscard]] std::expected<void, sequence_errc> begin_epoch(std::uint64_t epoch) {
-        if (epoch <= epoch_) return std::unexpected(sequence_errc::exhausted);
+    [[nodiscard]] expected<void, sequence_errc> begin_epoch(std::uint64_t epoch) {
+        if (epoch <= epoch_) return unexpected(sequence_errc::exhausted);
         epoch_ = epoch;
         next_.clear();
         return {};
@@ -28121,8 +28713,7 @@ struct coterie::codec<coterie::retry::sequence_window<Retained>> {
         w.varint(x.epoch_);
         w.varint(x.next_);
     }
-    static constexpr std::expected<retry::sequence_window<Retained>, decode_error> decode(
-        reader& r) {
+    static constexpr expected<retry::sequence_window<Retained>, decode_error> decode(reader& r) {
         retry::sequence_window<Retained> x;
         (void)r.version(0);
         x.epoch_ = r.varint();
@@ -28152,7 +28743,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         }
     }
 
-    static std::expected<sequencer, decode_error> decode(reader& r) {
+    static expected<sequencer, decode_error> decode(reader& r) {
         (void)r.version(0);
         sequencer x(r.varint());
         const std::size_t size = r.count();
@@ -28173,7 +28764,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
 };
 
 // <coterie/retry/watched_breaker.hpp>
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 using breaker_callback = callback<void(breaker_state from, breaker_state to)>;
 
@@ -28247,7 +28838,7 @@ using atomic_watched_breaker =
 #if defined(COTERIE_WITH_CHECK)
 
 // <coterie/check/history.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 using client_id = std::uint64_t;
 
@@ -28338,7 +28929,7 @@ private:
 }
 
 // <coterie/check/verdict.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class answer : std::uint8_t {
     no,
@@ -28376,7 +28967,7 @@ inline verdict no(std::string reason, std::vector<operation_id> offending) {
 }
 
 // <coterie/check/versioned_access.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class access_kind : std::uint8_t {
     read,
@@ -28399,7 +28990,7 @@ struct versioned_access {
 }
 
 // <coterie/check/bounded_staleness.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <class Key, std::totally_ordered Version>
 [[nodiscard]] verdict stale_by_at_most(std::chrono::nanoseconds bound,
@@ -28491,7 +29082,7 @@ verdict stale_by_at_most(std::size_t versions,
 }
 
 // <coterie/check/causal_order.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <causality::replica_name Replica = causality::replica_id>
 struct delivery {
@@ -28546,7 +29137,7 @@ verdict causal_order(std::span<const delivery<Replica>> log) {
 }
 
 // <coterie/check/convergence.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <std::equality_comparable Seen, std::equality_comparable State>
 struct observation {
@@ -28578,7 +29169,7 @@ template <class Seen, class State>
 }
 
 // <coterie/check/detail/text_of.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
 std::string text_of(const T& x) {
@@ -28614,7 +29205,7 @@ std::string text_of(const std::optional<T>& x) {
 }
 
 // <coterie/check/counter_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class counter_call : std::uint8_t {
     read,
@@ -28667,7 +29258,7 @@ struct counter_model {
 }
 
 // <coterie/check/model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 namespace detail {
 
@@ -28742,7 +29333,7 @@ using history_of = history<typename M::input, typename M::output>;
 }
 
 // <coterie/check/independent.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <class Key, class Input>
 struct independent_input {
@@ -28835,7 +29426,7 @@ struct independent {
 }
 
 // <coterie/check/key_value_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class key_value_call : std::uint8_t {
     get,
@@ -28905,7 +29496,7 @@ struct key_value_model {
 }
 
 // <coterie/check/detail/stand_in.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <model M>
 struct recorded_objects;
@@ -29015,7 +29606,7 @@ struct stand_in<recorded_objects<M>> : stand_in<typename recorded_objects<M>::ba
 }
 
 // <coterie/check/detail/key_value_stand_in.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <>
 struct stand_in<key_value_model> : key_value_model {
@@ -29089,7 +29680,7 @@ private:
 }
 
 // <coterie/check/detail/held_bytes.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
 std::size_t bytes_to_grow(const std::vector<T>& v, std::size_t more = 1) noexcept {
@@ -29127,7 +29718,7 @@ std::size_t heap_bytes_of(const T& x) {
 }
 
 // <coterie/check/detail/timeline.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 class slot_set {
 public:
@@ -29285,7 +29876,7 @@ private:
 }
 
 // <coterie/check/detail/configurations.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 class configurations {
 public:
@@ -29436,7 +30027,7 @@ private:
 }
 
 // <coterie/check/detail/state_table.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <model M>
 class state_table {
@@ -29525,7 +30116,7 @@ private:
 }
 
 // <coterie/check/detail/linearization_search.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <model M>
 bool only_reads(const M& m, const typename M::input& input, const typename M::output* output) {
@@ -29840,7 +30431,7 @@ private:
 }
 
 // <coterie/check/detail/shared_array.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class V>
 class shared_array {
@@ -29932,7 +30523,7 @@ private:
 }
 
 // <coterie/check/queue_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class queue_call : std::uint8_t {
     dequeue,
@@ -29990,7 +30581,7 @@ struct queue_model {
 }
 
 // <coterie/check/unordered_queue_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <class T>
 struct unordered_queue_model {
@@ -30049,7 +30640,7 @@ struct unordered_queue_model {
 }
 
 // <coterie/check/detail/queue_stand_in.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
 struct stand_in<queue_model<T>> : queue_model<T> {
@@ -30207,7 +30798,7 @@ private:
 #include <map>
 
 // <coterie/check/detail/set_gaps.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 struct set_write {
     steady_time invoked, ended;
@@ -30293,7 +30884,7 @@ private:
 }
 
 // <coterie/check/whole_set_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class whole_set_call : std::uint8_t {
     read,
@@ -30369,7 +30960,7 @@ private:
 }
 
 // <coterie/check/detail/set_stand_in.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
 struct stand_in<whole_set_model<T>> : whole_set_model<T> {
@@ -30571,7 +31162,7 @@ private:
 }
 
 // <coterie/check/detail/store_stand_in.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 struct recorded_store;
 
@@ -30621,7 +31212,7 @@ private:
 }
 
 // <coterie/check/linearizable.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 struct search_limits {
 
@@ -30968,7 +31559,7 @@ answer is_linearizable(const history_of<M>& h, const M& m, const search_limits& 
 }
 
 // <coterie/check/lock_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class lock_call : std::uint8_t {
     acquire,
@@ -31104,7 +31695,7 @@ private:
 }
 
 // <coterie/check/mutex_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class mutex_call : std::uint8_t {
     acquire,
@@ -31137,7 +31728,7 @@ struct mutex_model {
 }
 
 // <coterie/check/detail/words.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 constexpr bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }
 
@@ -31234,7 +31825,7 @@ inline bool append_decimal_number(std::string& out, std::string_view word) {
 }
 
 // <coterie/check/recorded_error.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class recorded_errc : std::uint8_t {
 
@@ -31333,7 +31924,7 @@ struct recorded_error {
 }
 
 // <coterie/check/detail/other_fields.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 struct other_field {
     std::size_t event;
@@ -31421,7 +32012,7 @@ private:
 }
 
 // <coterie/check/detail/edn_reader.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 inline bool ends_line(std::string_view text, std::size_t at) {
     return text[at] == '\n' || (text[at] == '\r' && !text.substr(at + 1).starts_with('\n'));
@@ -31750,7 +32341,7 @@ private:
 }
 
 // <coterie/check/recorded_value.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 class recorded_value {
 public:
@@ -31837,7 +32428,7 @@ struct std::hash<coterie::check::recorded_value> {
 };
 
 // <coterie/check/recorded_store.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class store_call : std::uint8_t {
     read,
@@ -31930,7 +32521,7 @@ private:
 }
 
 // <coterie/check/register_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class register_call : std::uint8_t {
     read,
@@ -32003,7 +32594,7 @@ struct register_model {
 }
 
 // <coterie/check/recorded_models.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 struct register_with_value : register_model<recorded_value> {
     register_with_value() { at_first = recorded_value(); }
@@ -32057,10 +32648,10 @@ auto with_model_of(recorded_object object, F&& f) {
 }
 
 // <coterie/check/detail/recorded_calls.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
-using parsed = std::expected<T, recorded_errc>;
+using parsed = expected<T, recorded_errc>;
 
 template <std::size_t N>
 std::optional<std::size_t> index_of(std::string_view name, const std::string_view (&names)[N]) {
@@ -32088,7 +32679,7 @@ inline parsed<std::int64_t> number_of(const recorded_call& c) {
     const recorded_value said = c.value.value_or(recorded_value());
     if (const auto x = said.number()) return *x;
     const bool is_number = said.text().find_first_not_of("-0123456789") == std::string::npos;
-    return std::unexpected(is_number ? recorded_errc::out_of_range : recorded_errc::wrong_value);
+    return unexpected(is_number ? recorded_errc::out_of_range : recorded_errc::wrong_value);
 }
 
 template <class M>
@@ -32102,20 +32693,19 @@ struct calls_of<register_with_value> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "write", "cas", "get", "put"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         input in{.kind = static_cast<register_call>(*which % 3)};
         if (in.kind == register_call::read) return in;
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         in.value = *c.value;
         if (in.kind == register_call::write) return in;
         const auto pair = c.value->elements();
-        if (pair.size() != 2) return std::unexpected(recorded_errc::wrong_value);
+        if (pair.size() != 2) return unexpected(recorded_errc::wrong_value);
         return input{in.kind, pair[1], pair[0]};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind == register_call::read) return output{c.value.value_or(recorded_value())};
-        if (c.has_value() && invoked(c) != in)
-            return std::unexpected(recorded_errc::wrong_operation);
+        if (c.has_value() && invoked(c) != in) return unexpected(recorded_errc::wrong_operation);
         return output{.swapped = in.kind == register_call::cas};
     }
     static std::optional<output> refused(const input& in) {
@@ -32131,18 +32721,17 @@ struct calls_of<key_value_model> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"get", "put", "append"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         input in{static_cast<key_value_call>(*which), characters_of(c.key)};
         if (in.kind == key_value_call::get) return in;
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         in.value = characters_of(*c.value);
         return in;
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         std::string given = characters_of(c.value.value_or(recorded_value()));
         if (in.kind == key_value_call::get) return given;
-        if (c.has_value() && given != in.value)
-            return std::unexpected(recorded_errc::wrong_operation);
+        if (c.has_value() && given != in.value) return unexpected(recorded_errc::wrong_operation);
         return output();
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
@@ -32161,19 +32750,19 @@ struct calls_of<whole_set_model<recorded_value>> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "add", "remove", "broadcast"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         input in{.kind = *which == 3 ? whole_set_call::add : static_cast<whole_set_call>(*which)};
         if (in.kind == whole_set_call::read) return in;
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         in.value = *c.value;
         return in;
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         const recorded_value found = c.value.value_or(recorded_value());
         if (in.kind != whole_set_call::read && c.has_result())
-            return std::unexpected(recorded_errc::wrong_operation);
+            return unexpected(recorded_errc::wrong_operation);
         if (in.kind != whole_set_call::read || found.is_nil()) return output();
-        if (!found.is_sequence()) return std::unexpected(recorded_errc::wrong_value);
+        if (!found.is_sequence()) return unexpected(recorded_errc::wrong_value);
         output all = found.elements();
         std::sort(all.begin(), all.end());
         all.erase(std::unique(all.begin(), all.end()), all.end());
@@ -32190,14 +32779,14 @@ struct calls_of<queue_model<recorded_value>> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"dequeue", "enqueue"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         if (*which == 0) return input();
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         return input{queue_call::enqueue, *c.value};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind == queue_call::enqueue && c.has_result() && !c.reports_success())
-            return std::unexpected(recorded_errc::wrong_operation);
+            return unexpected(recorded_errc::wrong_operation);
         return in.kind == queue_call::dequeue && c.has_value() ? c.value : std::nullopt;
     }
     static std::optional<output> refused(const input& in) {
@@ -32216,22 +32805,22 @@ struct calls_of<counter_model> {
         static constexpr std::string_view names[] = {"read", "add",       "increment", "inc",
                                                      "incr", "decrement", "dec",       "decr"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         if (*which == 0) return input();
         const bool is_one = *which > 1 && !c.has_value();
         const auto by = is_one ? parsed<std::int64_t>(1) : number_of(c);
-        if (!by.has_value()) return std::unexpected(by.error());
+        if (!by.has_value()) return unexpected(by.error());
 
         const auto negative = static_cast<std::int64_t>(0 - static_cast<std::uint64_t>(*by));
         return input{counter_call::add, *which > 4 ? negative : *by};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind != counter_call::read) {
-            if (c.has_result()) return std::unexpected(recorded_errc::wrong_operation);
+            if (c.has_result()) return unexpected(recorded_errc::wrong_operation);
             return std::nullopt;
         }
         const auto sum = number_of(c);
-        if (!sum.has_value()) return std::unexpected(sum.error());
+        if (!sum.has_value()) return unexpected(sum.error());
         return *sum;
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
@@ -32251,11 +32840,11 @@ struct calls_of<mutex_model> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"acquire", "release", "lock", "unlock"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         return static_cast<mutex_call>(*which % 2);
     }
     static parsed<output> answered(input, const recorded_call& c) {
-        if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+        if (may_be_refusal(c)) return unexpected(recorded_errc::wrong_value);
         return true;
     }
     static std::optional<output> refused(input) { return false; }
@@ -32270,20 +32859,20 @@ struct calls_of<lock_model> {
         static constexpr std::string_view names[] = {"acquire", "release", "expire",
                                                      "use",     "lock",    "unlock"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         const auto kind = static_cast<lock_call>(*which % 4);
         if (kind == lock_call::acquire || kind == lock_call::expire) return input{kind};
         const auto token = number_of(c);
-        if (!token.has_value()) return std::unexpected(token.error());
+        if (!token.has_value()) return unexpected(token.error());
         return input{kind, static_cast<std::uint64_t>(*token)};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind != lock_call::acquire) {
-            if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+            if (may_be_refusal(c)) return unexpected(recorded_errc::wrong_value);
             return output{.granted = true};
         }
         const auto token = number_of(c);
-        if (!token.has_value()) return std::unexpected(token.error());
+        if (!token.has_value()) return unexpected(token.error());
         return output{true, static_cast<std::uint64_t>(*token)};
     }
     static std::optional<output> refused(const input&) { return output(); }
@@ -32298,20 +32887,20 @@ struct calls_of<recorded_store> {
 
     static parsed<input> invoked(const recorded_call& c) {
         if (!c.value.has_value() || !c.value->is_sequence())
-            return std::unexpected(recorded_errc::wrong_value);
+            return unexpected(recorded_errc::wrong_value);
         input steps;
         for (const recorded_value& x : c.value->elements()) {
             const auto parts = x.elements();
-            if (parts.size() != 3) return std::unexpected(recorded_errc::wrong_value);
+            if (parts.size() != 3) return unexpected(recorded_errc::wrong_value);
             const auto which = index_of(parts[0].characters(), store_call_names);
-            if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+            if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
             steps.push_back({static_cast<store_call>(*which % 3), parts[1], parts[2]});
         }
         return steps;
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         const auto steps = invoked(c);
-        if (!steps.has_value()) return std::unexpected(steps.error());
+        if (!steps.has_value()) return unexpected(steps.error());
         output found;
         const bool fits =
             std::equal(in.begin(), in.end(), steps->begin(), steps->end(),
@@ -32322,7 +32911,7 @@ struct calls_of<recorded_store> {
                            return asked.kind == x.kind && asked.key == x.key &&
                                   (is_read || asked.value == x.value);
                        });
-        if (!fits) return std::unexpected(recorded_errc::wrong_operation);
+        if (!fits) return unexpected(recorded_errc::wrong_operation);
         return found;
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
@@ -32335,7 +32924,7 @@ struct calls_of<recorded_objects<M>> {
 
     static parsed<input> invoked(const recorded_call& c) {
         auto in = calls_of<M>::invoked(c);
-        if (!in.has_value()) return std::unexpected(in.error());
+        if (!in.has_value()) return unexpected(in.error());
         return input{c.key, std::move(*in)};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
@@ -32347,7 +32936,7 @@ struct calls_of<recorded_objects<M>> {
 }
 
 // <coterie/check/detail/event_order.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 struct event_time {
     std::int64_t whole = 0, fraction = 0;
@@ -32495,7 +33084,7 @@ public:
     explicit event_order(std::vector<event_place>& events)
         : events_(events), is_indexed_(sort_by_index()) {}
 
-    std::expected<bool, recorded_error> sort() {
+    expected<bool, recorded_error> sort() {
         pass_midnight(events_);
         const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
             return !e.process.empty() && !e.time.has_value();
@@ -32518,8 +33107,8 @@ private:
 
     using key = std::tuple<std::optional<event_time>, int, std::size_t>;
 
-    static std::unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
-        return std::unexpected(recorded_error{code, e.line, e.column});
+    static unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
+        return unexpected(recorded_error{code, e.line, e.column});
     }
 
     template <class Key>
@@ -32545,7 +33134,7 @@ private:
         return true;
     }
 
-    [[nodiscard]] std::expected<bool, recorded_error> check_indices() const {
+    [[nodiscard]] expected<bool, recorded_error> check_indices() const {
         std::optional<std::int64_t> last;
         for (const event_place& e : events_) {
             if (!e.is_call || e.process.empty() || !e.index.has_value()) continue;
@@ -32577,7 +33166,7 @@ private:
         reorder(std::move(keys));
     }
 
-    std::expected<bool, recorded_error> sort_by_time() {
+    expected<bool, recorded_error> sort_by_time() {
         std::map<std::string_view, std::optional<event_time>> last;
         std::map<std::optional<event_time>, std::string_view> calls_again;
         bool is_clock = false;
@@ -32608,7 +33197,7 @@ private:
 }
 
 // <coterie/check/detail/other_lines.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 inline bool is_comment(std::string_view line) {
     std::string_view word = take_word(line);
@@ -32681,7 +33270,7 @@ inline std::string shape_of(std::string_view text) {
 }
 
 // <coterie/check/detail/other_times.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 class other_clock {
 public:
@@ -32748,8 +33337,8 @@ private:
     std::optional<std::size_t> back_;
 };
 
-inline std::expected<std::string, recorded_error> take_other_times(
-    std::vector<event_place>& events, std::vector<other_field>& fields) {
+inline expected<std::string, recorded_error> take_other_times(std::vector<event_place>& events,
+                                                              std::vector<other_field>& fields) {
     std::vector<const event_place*> clients(events.size());
     std::size_t count = 0;
     for (const event_place& e : events) {
@@ -32780,14 +33369,14 @@ inline std::expected<std::string, recorded_error> take_other_times(
                 {recorded_errc::unknown_order, f.line, f.name.empty() ? 0 : f.column}, f.name);
         }
     }
-    if (error.has_value()) return std::unexpected(*error);
+    if (error.has_value()) return unexpected(*error);
     return {};
 }
 
 }
 
 // <coterie/check/detail/plain_text.hpp>
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 inline std::string utf8_of_utf16(std::string_view text) {
     const std::size_t high = text.starts_with("\xfe\xff") ? 0 : 1;
@@ -32840,7 +33429,7 @@ inline std::string without_markup(std::string_view text) {
 }
 
 // <coterie/check/recorded_events.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class event_type : std::uint8_t {
     invoke,
@@ -32882,11 +33471,10 @@ struct recorded_events {
     bool is_ordered_by_time = false;
 };
 
-[[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
+[[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(
     std::string_view text, const std::vector<std::string>& ignored_fields);
 
-[[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
-    std::string_view text) {
+[[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(std::string_view text) {
     return parse_events(text, {});
 }
 
@@ -32935,7 +33523,7 @@ public:
                (next.starts_with('#') && !next.starts_with("# ") && !next.starts_with("##"));
     }
 
-    std::expected<found_events, recorded_error> read() {
+    expected<found_events, recorded_error> read() {
         while (!in_.error().has_value()) {
             in_.take_left_out();
             if (in_.rest().starts_with("# ") || in_.rest().starts_with("//")) {
@@ -32957,7 +33545,7 @@ public:
         }
         if (!closers_.empty()) in_.fail(recorded_errc::truncated);
         if (found_.all.events.empty()) in_.fail(recorded_errc::no_events, in_.line(), 0);
-        if (const auto wrong = in_.error()) return std::unexpected(*wrong);
+        if (const auto wrong = in_.error()) return unexpected(*wrong);
         return std::move(found_);
     }
 
@@ -33062,7 +33650,7 @@ class event_line_reader {
 public:
     explicit event_line_reader(bool reads_times) : reads_times_(reads_times) {}
 
-    std::expected<found_events, recorded_error> read(std::string_view text) {
+    expected<found_events, recorded_error> read(std::string_view text) {
         for (std::size_t number = 1; !text.empty(); ++number) {
             std::size_t end = 0;
             while (end < text.size() && !ends_line(text, end)) ++end;
@@ -33072,15 +33660,15 @@ public:
             text.remove_prefix(is_cut ? end : end + 1);
             last_line_ = number;
             if (!read_line(line, number, is_cut))
-                return std::unexpected(recorded_error{
+                return unexpected(recorded_error{
                     is_cut ? recorded_errc::truncated : recorded_errc::not_an_event, number});
         }
 
         const bool has_maps = found_.all.events.empty() && !first_map_.empty();
         if (foreign_line_ != 0 && (has_maps ? foreign_line_ < map_line_ : true))
-            return std::unexpected(recorded_error{recorded_errc::not_an_event, foreign_line_});
+            return unexpected(recorded_error{recorded_errc::not_an_event, foreign_line_});
         if (found_.all.events.empty() && !has_maps)
-            return std::unexpected(recorded_error{recorded_errc::no_events, last_line_});
+            return unexpected(recorded_error{recorded_errc::no_events, last_line_});
         return std::move(found_);
     }
 
@@ -33218,8 +33806,8 @@ private:
     std::size_t map_line_ = 0, foreign_line_ = 0, last_line_ = 1;
 };
 
-inline std::expected<found_events, recorded_error> events_of(
-    std::string_view text, const std::vector<std::string>& ignored) {
+inline expected<found_events, recorded_error> events_of(std::string_view text,
+                                                        const std::vector<std::string>& ignored) {
     if (event_map_reader::knows(text)) return event_map_reader(text, 1, ignored).read();
     event_line_reader lines(std::find(ignored.begin(), ignored.end(), "time") == ignored.end());
     auto found = lines.read(text);
@@ -33248,7 +33836,7 @@ inline std::optional<recorded_error> skip_other_fields(found_events& found) {
     return fields.error();
 }
 
-inline std::expected<recorded_events, recorded_error> in_order(found_events found) {
+inline expected<recorded_events, recorded_error> in_order(found_events found) {
     std::vector<recorded_event>& events = found.all.events;
     std::vector<event_place> places;
     places.reserve(events.size());
@@ -33259,10 +33847,10 @@ inline std::expected<recorded_events, recorded_error> in_order(found_events foun
     }
     event_order order(places);
     const auto clock = take_other_times(places, found.fields);
-    if (!clock.has_value()) return std::unexpected(clock.error());
-    if (const auto wrong = skip_other_fields(found)) return std::unexpected(*wrong);
+    if (!clock.has_value()) return unexpected(clock.error());
+    if (const auto wrong = skip_other_fields(found)) return unexpected(*wrong);
     const auto by_time = order.sort();
-    if (!by_time.has_value()) return std::unexpected(with_field(by_time.error(), *clock));
+    if (!by_time.has_value()) return unexpected(with_field(by_time.error(), *clock));
     std::vector<recorded_event> sorted;
     sorted.reserve(events.size());
     for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
@@ -33273,20 +33861,20 @@ inline std::expected<recorded_events, recorded_error> in_order(found_events foun
 
 }
 
-inline std::expected<recorded_events, recorded_error> parse_events(
+inline expected<recorded_events, recorded_error> parse_events(
     std::string_view text, const std::vector<std::string>& ignored_fields) {
     const bool is_utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
     const std::string plain = is_utf16 ? detail::without_markup(detail::utf8_of_utf16(text))
                                        : detail::without_markup(text);
     auto found = detail::events_of(plain, ignored_fields);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     return detail::in_order(std::move(*found));
 }
 
 }
 
 // <coterie/check/recorded.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class failed_calls : std::uint8_t {
     did_not_happen,
@@ -33299,13 +33887,13 @@ enum class failed_calls : std::uint8_t {
     const recorded_events& recorded);
 
 template <model M>
-[[nodiscard]] std::expected<history_of<M>, recorded_error> history_from(
+[[nodiscard]] expected<history_of<M>, recorded_error> history_from(
     const recorded_events& recorded, failed_calls failed = failed_calls::did_not_happen);
 
-[[nodiscard]] inline std::expected<history_of<recorded_register>, recorded_error>
-parse_register_log(std::string_view text, failed_calls failed = failed_calls::did_not_happen);
+[[nodiscard]] inline expected<history_of<recorded_register>, recorded_error> parse_register_log(
+    std::string_view text, failed_calls failed = failed_calls::did_not_happen);
 
-[[nodiscard]] inline std::expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
+[[nodiscard]] inline expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
     std::string_view text);
 
 namespace detail {
@@ -33387,7 +33975,7 @@ public:
     history_maker(const recorded_events& recorded, failed_calls failed)
         : recorded_(&recorded), failed_(failed), place_(key_place_of(recorded)) {}
 
-    std::expected<history_of<M>, recorded_error> make() {
+    expected<history_of<M>, recorded_error> make() {
         for (const auto& [process, id] : client_numbers(*recorded_)) clients_[process].id = id;
         for (const recorded_event& e : recorded_->events) {
             now_ = std::max(now_ + std::chrono::nanoseconds(1),
@@ -33395,14 +33983,14 @@ public:
             if (!e.is_of_client()) continue;
             const auto added = add(e, clients_.find(e.process)->second);
             if (!added.has_value())
-                return std::unexpected(recorded_error{added.error(), e.line, e.column});
+                return unexpected(recorded_error{added.error(), e.line, e.column});
         }
         for (const auto& [process, c] : clients_)
             if (c.open != nullptr && is_drain(*c.open))
-                return std::unexpected(
+                return unexpected(
                     recorded_error{recorded_errc::unknown_drain, c.open->line, c.open->column});
         if (!is_anything_invoked_)
-            return std::unexpected(
+            return unexpected(
                 recorded_error{recorded_errc::no_operations,
                                recorded_->events.empty() ? 1 : recorded_->events.back().line});
         return std::move(result_);
@@ -33432,14 +34020,14 @@ private:
     parsed<void> add(const recorded_event& e, client& c) {
         recorded_call said = call_of(e, place_);
         if (e.type == event_type::invoke) {
-            if (c.open != nullptr) return std::unexpected(recorded_errc::already_open);
-            if (!is_clear(said.key)) return std::unexpected(recorded_errc::unclear_key);
+            if (c.open != nullptr) return unexpected(recorded_errc::already_open);
+            if (!is_clear(said.key)) return unexpected(recorded_errc::unclear_key);
             is_anything_invoked_ = c.has_invoked = true;
             c.open = &e;
             c.since = now_;
             if (is_drain(e)) return {};
             auto in = calls_of<M>::invoked(said);
-            if (!in.has_value()) return std::unexpected(in.error());
+            if (!in.has_value()) return unexpected(in.error());
             c.operation = result_.invoke(c.id, std::move(*in), now_);
             return {};
         }
@@ -33447,7 +34035,7 @@ private:
 
         if (e.type == event_type::info && (c.has_invoked || !is_one_of(e.call, all_calls)))
             return {};
-        return std::unexpected(recorded_errc::nothing_open);
+        return unexpected(recorded_errc::nothing_open);
     }
 
     parsed<void> end(const recorded_event& e, recorded_call said, client& c) {
@@ -33456,13 +34044,13 @@ private:
         said.repeats_call = said.value == asked.value || e.value == invoked.value;
         const bool is_same_object = said.key.is_nil() || said.key == asked.key;
         if ((!e.call.empty() && e.call != invoked.call) || !is_same_object)
-            return std::unexpected(recorded_errc::wrong_operation);
+            return unexpected(recorded_errc::wrong_operation);
         if (is_drain(invoked)) return drain(e, said, asked.key, c);
         if (e.type == event_type::info) return {};
         const auto& in = result_[c.operation].input;
         if (e.type == event_type::ok) {
             auto out = calls_of<M>::answered(in, said);
-            if (!out.has_value()) return std::unexpected(out.error());
+            if (!out.has_value()) return unexpected(out.error());
             result_.complete(c.operation, std::move(*out), now_);
             return {};
         }
@@ -33481,11 +34069,11 @@ private:
                        [[maybe_unused]] const recorded_value& key,
                        [[maybe_unused]] const client& c) {
         if constexpr (std::is_same_v<typename M::input, recorded_queue::input>) {
-            if (e.type == event_type::info) return std::unexpected(recorded_errc::unknown_drain);
+            if (e.type == event_type::info) return unexpected(recorded_errc::unknown_drain);
             if (e.type == event_type::fail) return {};
             const recorded_value taken = said.value.value_or(recorded_value());
             if (!taken.is_nil() && !taken.is_sequence())
-                return std::unexpected(recorded_errc::wrong_value);
+                return unexpected(recorded_errc::wrong_value);
             for (recorded_value& x : taken.elements())
                 result_.complete(result_.invoke(c.id, {key, {}}, c.since), std::move(x), now_);
         }
@@ -33546,29 +34134,29 @@ inline recorded_object object_of(const recorded_events& recorded) {
 }
 
 template <model M>
-std::expected<history_of<M>, recorded_error> history_from(const recorded_events& recorded,
-                                                          failed_calls failed) {
+expected<history_of<M>, recorded_error> history_from(const recorded_events& recorded,
+                                                     failed_calls failed) {
     return detail::history_maker<M>(recorded, failed).make();
 }
 
-inline std::expected<history_of<recorded_register>, recorded_error> parse_register_log(
+inline expected<history_of<recorded_register>, recorded_error> parse_register_log(
     std::string_view text, failed_calls failed) {
     const auto recorded = parse_events(text);
-    if (!recorded.has_value()) return std::unexpected(recorded.error());
+    if (!recorded.has_value()) return unexpected(recorded.error());
     return history_from<recorded_register>(*recorded, failed);
 }
 
-inline std::expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
+inline expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
     std::string_view text) {
     const auto recorded = parse_events(text);
-    if (!recorded.has_value()) return std::unexpected(recorded.error());
+    if (!recorded.has_value()) return unexpected(recorded.error());
     return history_from<key_value_model>(*recorded);
 }
 
 }
 
 // <coterie/check/regular.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <class T>
 [[nodiscard]] verdict regular(const history<register_input<T>, register_output<T>>& h);
@@ -33641,7 +34229,7 @@ verdict regular(const history<register_input<T>, register_output<T>>& h) {
 }
 
 // <coterie/check/session_guarantees.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <class Key, class Version>
 using session_log = std::span<const versioned_access<Key, Version>>;
@@ -33723,7 +34311,7 @@ verdict writes_follow_reads(session_log<Key, Version> log) {
 }
 
 // <coterie/check/set_model.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 enum class set_call : std::uint8_t {
     add,
@@ -33771,7 +34359,7 @@ struct set_model {
 }
 
 // <coterie/check/unique_ids.hpp>
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <class Input, class Id>
     requires std::equality_comparable<Id>
@@ -33796,7 +34384,7 @@ template <class Input, class Id>
 #if defined(COTERIE_WITH_CONSENSUS)
 
 // <coterie/consensus/backup_error.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class backup_errc : std::uint8_t {
 
@@ -33870,7 +34458,7 @@ struct backup_error {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/detail/state_hash.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 [[nodiscard]] inline std::uint64_t state_hash(std::span<const std::byte> bytes,
                                               std::uint64_t seed = 0) noexcept {
@@ -33894,7 +34482,7 @@ namespace coterie::inline v0::consensus::detail {
 #if defined(COTERIE_WITH_CONSENSUS)
 
 // <coterie/consensus/detail/row_digest.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class row_digest {
 public:
@@ -33946,7 +34534,7 @@ private:
 }
 
 // <coterie/consensus/state_store.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 namespace detail {
 class disk_state;
@@ -34047,7 +34635,7 @@ private:
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/core/detail/snapshot_transfer.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct transfer_limits {
     std::size_t part_bytes = 0;
@@ -34214,7 +34802,7 @@ inline void add_part(std::vector<std::byte>& state, std::span<const std::byte> p
 #if defined(COTERIE_WITH_CONSENSUS)
 
 // <coterie/consensus/detail/row_stream.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 enum class frame_kind : std::uint8_t {
     rows = 1,
@@ -34360,7 +34948,7 @@ private:
 }
 
 // <coterie/consensus/detail/backup_format.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 inline constexpr std::array backup_magic{std::byte{0x89}, std::byte{'C'},  std::byte{'B'},
                                          std::byte{'K'},  std::byte{'\r'}, std::byte{'\n'},
@@ -34410,7 +34998,7 @@ template <class Source>
 class backup_reader {
 public:
     template <class T>
-    using result = std::expected<T, backup_error>;
+    using result = expected<T, backup_error>;
 
     explicit backup_reader(Source& source) noexcept : source_(&source) {}
 
@@ -34418,21 +35006,21 @@ public:
         std::vector<std::byte> bytes;
         while (bytes.size() < backup_head_bytes) {
             const auto more = read();
-            if (!more.has_value()) return std::unexpected(more.error());
+            if (!more.has_value()) return unexpected(more.error());
             if (more->empty()) break;
             bytes.insert(bytes.end(), more->begin(), more->end());
         }
         const auto magic = std::span(bytes).first(std::min(bytes.size(), backup_magic.size()));
         if (magic.empty() || !std::equal(magic.begin(), magic.end(), backup_magic.begin()))
-            return std::unexpected(backup_error{backup_errc::not_a_backup});
+            return unexpected(backup_error{backup_errc::not_a_backup});
         if (bytes.size() < backup_head_bytes) return truncated();
         const auto all = std::span<const std::byte>(bytes);
         if (crc32c(all.first(backup_head_bytes)) != crc32c_residue)
             return damaged("wrong checksum in the head", 0);
         reader r(all.subspan(backup_magic.size()));
         if (const auto version = r.fixed<std::uint8_t>(); version != backup_version)
-            return std::unexpected(backup_error{backup_errc::unsupported_version,
-                                                "version " + std::to_string(version)});
+            return unexpected(backup_error{backup_errc::unsupported_version,
+                                           "version " + std::to_string(version)});
         const backup_head head{.has_rows = r.boolean(), .label = r.fixed<std::uint32_t>()};
         if (!r.ok()) return damaged("invalid head", 0);
         frames_.add(0, all.subspan(backup_head_bytes));
@@ -34449,7 +35037,7 @@ public:
             if (next.what == kind::end) return read_end(next.header, offset);
             const result<void> done =
                 next.what == kind::rows ? take(std::move(next.rows)) : read_more();
-            if (!done.has_value()) return std::unexpected(done.error());
+            if (!done.has_value()) return unexpected(done.error());
         }
     }
 
@@ -34459,14 +35047,13 @@ public:
 
 private:
     [[nodiscard]] std::uint64_t consumed() const noexcept { return size_ - frames_.waiting(); }
-    [[nodiscard]] static std::unexpected<backup_error> damaged(const char* what,
-                                                               std::uint64_t offset) {
-        return std::unexpected(
+    [[nodiscard]] static unexpected<backup_error> damaged(const char* what, std::uint64_t offset) {
+        return unexpected(
             backup_error{backup_errc::damaged, what + (" at byte " + std::to_string(offset))});
     }
-    [[nodiscard]] std::unexpected<backup_error> truncated() const {
-        return std::unexpected(backup_error{
-            backup_errc::truncated, "expected more after " + std::to_string(size_) + " bytes"});
+    [[nodiscard]] unexpected<backup_error> truncated() const {
+        return unexpected(backup_error{backup_errc::truncated,
+                                       "expected more after " + std::to_string(size_) + " bytes"});
     }
 
     result<std::span<const std::byte>> read() {
@@ -34480,7 +35067,7 @@ private:
     }
     result<void> read_more() {
         const auto more = read();
-        if (!more.has_value()) return std::unexpected(more.error());
+        if (!more.has_value()) return unexpected(more.error());
         if (more->empty()) return truncated();
         frames_.add(frames_.end(), *more);
         return {};
@@ -34492,7 +35079,7 @@ private:
         const std::uint64_t size = consumed() + sizeof sum_;
         while (size_ <= size) {
             const auto more = read();
-            if (!more.has_value()) return std::unexpected(more.error());
+            if (!more.has_value()) return unexpected(more.error());
             if (more->empty()) break;
         }
         if (size_ < size) return truncated();
@@ -34515,7 +35102,7 @@ private:
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/configuration.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class configuration_errc : std::uint8_t {
 
@@ -34614,7 +35201,7 @@ struct configuration {
 
     [[nodiscard]] std::vector<std::string> members() const;
 
-    [[nodiscard]] std::expected<void, configuration_errc> validate() const;
+    [[nodiscard]] expected<void, configuration_errc> validate() const;
 
     template <class Out>
     void append_to(Out& out) const;
@@ -34641,16 +35228,15 @@ enum class change_path : std::uint8_t {
     joint_until_left,
 };
 
-[[nodiscard]] std::expected<configuration, configuration_errc> change_one(
+[[nodiscard]] expected<configuration, configuration_errc> change_one(
     const configuration& from, std::span<const member_change> changes);
 
-[[nodiscard]] std::expected<configuration, configuration_errc> enter_joint(
+[[nodiscard]] expected<configuration, configuration_errc> enter_joint(
     const configuration& from, std::span<const member_change> changes, bool auto_leave);
 
-[[nodiscard]] std::expected<configuration, configuration_errc> leave_joint(
-    const configuration& from);
+[[nodiscard]] expected<configuration, configuration_errc> leave_joint(const configuration& from);
 
-[[nodiscard]] std::expected<configuration, configuration_errc> change(
+[[nodiscard]] expected<configuration, configuration_errc> change(
     const configuration& from, std::span<const member_change> changes, change_path path);
 
 [[nodiscard]] configuration add_disks(const configuration& from,
@@ -34720,33 +35306,33 @@ inline quorum::expression majority_of(const name_list& names) {
     return *quorum::majority(nodes);
 }
 
-inline std::expected<quorum::expression, configuration_errc> read_rule(std::string_view rule,
-                                                                       const name_list& voters) {
+inline expected<quorum::expression, configuration_errc> read_rule(std::string_view rule,
+                                                                  const name_list& voters) {
     if (rule.empty()) return majority_of(voters);
-    if (rule.size() > max_rule) return std::unexpected(configuration_errc::invalid_rule);
+    if (rule.size() > max_rule) return unexpected(configuration_errc::invalid_rule);
     auto parsed = quorum::parse(rule, voters);
-    if (!parsed.has_value()) return std::unexpected(configuration_errc::invalid_rule);
+    if (!parsed.has_value()) return unexpected(configuration_errc::invalid_rule);
     return *std::move(parsed);
 }
 
-inline std::expected<void, configuration_errc> check_meeting(const quorum::expression& a,
-                                                             const quorum::expression& b) {
+inline expected<void, configuration_errc> check_meeting(const quorum::expression& a,
+                                                        const quorum::expression& b) {
     const std::size_t effort = (std::size_t{1} << 20) / (a.elements().size() + b.elements().size());
     const auto system = quorum::quorum_system::make(a, b, effort);
     if (system.has_value()) return {};
-    return std::unexpected(system.error().code == quorum::system_errc::no_intersection
-                               ? configuration_errc::quorums_miss
-                               : configuration_errc::rule_too_complex);
+    return unexpected(system.error().code == quorum::system_errc::no_intersection
+                          ? configuration_errc::quorums_miss
+                          : configuration_errc::rule_too_complex);
 }
 
-inline std::expected<flexible_quorums, configuration_errc> read_rules(const configuration& c) {
+inline expected<flexible_quorums, configuration_errc> read_rules(const configuration& c) {
     const auto elections = read_rule(c.election_rule, c.voters);
-    if (!elections.has_value()) return std::unexpected(elections.error());
+    if (!elections.has_value()) return unexpected(elections.error());
     const auto commits = read_rule(c.commit_rule, c.voters);
-    if (!commits.has_value()) return std::unexpected(commits.error());
+    if (!commits.has_value()) return unexpected(commits.error());
     for (const quorum::expression& other : {*elections, *commits}) {
         const auto meet = check_meeting(*elections, other);
-        if (!meet.has_value()) return std::unexpected(meet.error());
+        if (!meet.has_value()) return unexpected(meet.error());
     }
     return flexible_quorums{*elections, *commits};
 }
@@ -34755,34 +35341,33 @@ inline bool has_rule(const configuration& c) noexcept {
     return !c.election_rule.empty() || !c.commit_rule.empty();
 }
 
-inline std::expected<void, configuration_errc> check_members(const configuration& c) {
+inline expected<void, configuration_errc> check_members(const configuration& c) {
     using enum configuration_errc;
     for (const name_list* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
-        if (!std::ranges::all_of(*names, is_name)) return std::unexpected(invalid_name);
+        if (!std::ranges::all_of(*names, is_name)) return unexpected(invalid_name);
         if (std::ranges::adjacent_find(*names, std::ranges::greater_equal()) != names->end())
-            return std::unexpected(not_sorted);
+            return unexpected(not_sorted);
     }
     if (std::ranges::adjacent_find(c.disks, std::ranges::greater_equal(), &member_disk::node) !=
         c.disks.end())
-        return std::unexpected(not_sorted);
+        return unexpected(not_sorted);
     const name_list members = c.members();
-    if (members.size() > max_members) return std::unexpected(too_many_members);
-    if (c.voters.empty() && (!members.empty() || has_rule(c))) return std::unexpected(no_voters);
-    if (!c.is_joint() && (!c.learners_next.empty() || c.auto_leave))
-        return std::unexpected(not_joint);
-    if (c.is_joint() && has_rule(c)) return std::unexpected(bound_by_rule);
+    if (members.size() > max_members) return unexpected(too_many_members);
+    if (c.voters.empty() && (!members.empty() || has_rule(c))) return unexpected(no_voters);
+    if (!c.is_joint() && (!c.learners_next.empty() || c.auto_leave)) return unexpected(not_joint);
+    if (c.is_joint() && has_rule(c)) return unexpected(bound_by_rule);
     if (std::ranges::any_of(c.learners, [&c](const auto& name) { return c.is_voter(name); }) ||
         std::ranges::any_of(c.learners_next, [&c](const auto& name) {
             return has_name(c.voters, name) || !has_name(c.outgoing, name);
         }))
-        return std::unexpected(conflicting_roles);
+        return unexpected(conflicting_roles);
     if (!std::ranges::all_of(c.disks,
                              [&c](const member_disk& disk) { return c.is_voter(disk.node); }))
-        return std::unexpected(unknown_disk);
+        return unexpected(unknown_disk);
 
     const bool has_quorum = !heard_among(c, c.is_joint() ? c.outgoing : c.voters).empty();
     if (!members.empty() && (!has_quorum || (has_rule(c) && !are_heard(c, c.voters))))
-        return std::unexpected(unheard_voters);
+        return unexpected(unheard_voters);
     return {};
 }
 
@@ -34799,24 +35384,24 @@ inline void apply(configuration& c, const member_change& change) {
     }
 }
 
-inline std::expected<configuration, configuration_errc> finish_change(configuration c) {
+inline expected<configuration, configuration_errc> finish_change(configuration c) {
     std::erase_if(c.disks, [&c](const member_disk& disk) { return !c.is_voter(disk.node); });
     const auto valid = check_members(c);
-    if (!valid.has_value()) return std::unexpected(valid.error());
+    if (!valid.has_value()) return unexpected(valid.error());
     return c;
 }
 
-inline std::expected<configuration, configuration_errc> apply_all(
+inline expected<configuration, configuration_errc> apply_all(
     configuration c, std::span<const member_change> changes) {
     name_list removed;
     for (const member_change& change : changes) {
-        if (!is_name(change.node)) return std::unexpected(configuration_errc::invalid_name);
+        if (!is_name(change.node)) return unexpected(configuration_errc::invalid_name);
         apply(c, change);
         if (change.what == change_kind::remove) insert_name(removed, change.node);
     }
     for (member_disk& disk : c.disks)
         if (has_name(removed, disk.node) && has_name(c.voters, disk.node)) disk.number = 0;
-    if (c.voters.empty()) return std::unexpected(configuration_errc::no_voters);
+    if (c.voters.empty()) return unexpected(configuration_errc::no_voters);
     return c;
 }
 
@@ -34857,11 +35442,11 @@ inline std::vector<std::string> configuration::members() const {
     return all;
 }
 
-inline std::expected<void, configuration_errc> configuration::validate() const {
+inline expected<void, configuration_errc> configuration::validate() const {
     auto valid = detail::check_members(*this);
     if (!valid.has_value() || !detail::has_rule(*this)) return valid;
     const auto rules = detail::read_rules(*this);
-    if (!rules.has_value()) return std::unexpected(rules.error());
+    if (!rules.has_value()) return unexpected(rules.error());
     return {};
 }
 
@@ -34885,10 +35470,10 @@ void configuration::append_to(Out& out) const {
     if (!commit_rule.empty()) append_names(" commits=(", {commit_rule});
 }
 
-inline std::expected<configuration, configuration_errc> change_one(
+inline expected<configuration, configuration_errc> change_one(
     const configuration& from, std::span<const member_change> changes) {
     const configuration now = detail::before_unheard(from);
-    if (now.is_joint()) return std::unexpected(configuration_errc::already_joint);
+    if (now.is_joint()) return unexpected(configuration_errc::already_joint);
     auto to = detail::apply_all(now, changes);
     if (!to.has_value()) return to;
     std::vector<std::string> changed(now.voters.size() + to->voters.size());
@@ -34896,29 +35481,29 @@ inline std::expected<configuration, configuration_errc> change_one(
         std::ranges::set_symmetric_difference(now.voters, to->voters, changed.begin()).out;
     changed.erase(end, changed.end());
     if (!changed.empty() && detail::has_rule(now))
-        return std::unexpected(configuration_errc::bound_by_rule);
-    if (changed.size() > 1) return std::unexpected(configuration_errc::several_voters);
+        return unexpected(configuration_errc::bound_by_rule);
+    if (changed.size() > 1) return unexpected(configuration_errc::several_voters);
 
     const std::size_t heard = detail::heard_among(now, to->voters).size();
     if (heard < detail::heard_among(now, now.voters).size() && heard < to->voters.size())
-        return std::unexpected(configuration_errc::unheard_voters);
+        return unexpected(configuration_errc::unheard_voters);
     return detail::finish_change(*std::move(to));
 }
 
-inline std::expected<configuration, configuration_errc> enter_joint(
+inline expected<configuration, configuration_errc> enter_joint(
     const configuration& from, std::span<const member_change> changes, bool auto_leave) {
     configuration to = detail::before_unheard(from);
-    if (to.is_joint()) return std::unexpected(configuration_errc::already_joint);
-    if (to.voters.empty()) return std::unexpected(configuration_errc::no_voters);
+    if (to.is_joint()) return unexpected(configuration_errc::already_joint);
+    if (to.voters.empty()) return unexpected(configuration_errc::no_voters);
     to.outgoing = to.voters;
     to.auto_leave = auto_leave;
     auto changed = detail::apply_all(std::move(to), changes);
     return changed.has_value() ? detail::finish_change(*std::move(changed)) : changed;
 }
 
-inline std::expected<configuration, configuration_errc> leave_joint(const configuration& from) {
-    if (!from.is_joint()) return std::unexpected(configuration_errc::not_joint);
-    if (!detail::counts_new(from)) return std::unexpected(configuration_errc::unheard_voters);
+inline expected<configuration, configuration_errc> leave_joint(const configuration& from) {
+    if (!from.is_joint()) return unexpected(configuration_errc::not_joint);
+    if (!detail::counts_new(from)) return unexpected(configuration_errc::unheard_voters);
     configuration to = from;
     for (const std::string& name : from.learners_next) detail::insert_name(to.learners, name);
     to.learners_next.clear();
@@ -34927,8 +35512,9 @@ inline std::expected<configuration, configuration_errc> leave_joint(const config
     return detail::finish_change(std::move(to));
 }
 
-inline std::expected<configuration, configuration_errc> change(
-    const configuration& from, std::span<const member_change> changes, change_path path) {
+inline expected<configuration, configuration_errc> change(const configuration& from,
+                                                          std::span<const member_change> changes,
+                                                          change_path path) {
     if (path == change_path::shortest) {
         auto to = change_one(from, changes);
         if (to.has_value() || to.error() != configuration_errc::several_voters) return to;
@@ -34978,7 +35564,7 @@ struct coterie::codec<coterie::consensus::configuration> {
         w.string(c.election_rule);
         w.string(c.commit_rule);
     }
-    static std::expected<configuration, decode_error> decode(reader& r) {
+    static expected<configuration, decode_error> decode(reader& r) {
         configuration c;
         for (auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next})
             for (std::size_t left = count(r); left != 0; --left)
@@ -35008,7 +35594,7 @@ private:
 };
 
 // <coterie/consensus/raft_options.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 struct raft_identity {
     std::string name;
@@ -35087,7 +35673,7 @@ struct raft_options {
 }
 
 // <coterie/consensus/detail/transfer_window.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 using coterie::detail::transfer_backoff;
 using coterie::detail::transfer_failure;
@@ -35105,7 +35691,7 @@ using coterie::detail::transfer_window;
 }
 
 // <coterie/consensus/peer_progress.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class progress_state : std::uint8_t {
     probe,
@@ -35239,7 +35825,7 @@ inline void update_members(std::vector<peer_progress>& peers, const configuratio
 }
 
 // <coterie/consensus/raft_event.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class raft_role : std::uint8_t {
     follower,
@@ -35445,7 +36031,7 @@ struct raft_status {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/call_error.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class call_errc : std::uint8_t {
 
@@ -35495,7 +36081,7 @@ struct call_error {
 };
 
 template <class Value, class Cause>
-using call_result = std::expected<Value, call_error<Cause>>;
+using call_result = expected<Value, call_error<Cause>>;
 
 struct call_id {
     std::uint8_t series = 0;
@@ -35508,7 +36094,7 @@ struct call_id {
 }
 
 // <coterie/core/detail/call_front.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 enum class call_series : std::uint8_t {
     polled,
@@ -35542,14 +36128,14 @@ struct call_type {
     static constexpr bool writes = Effect == call_effect::writes;
     static constexpr call_series series = Series;
 
-    [[nodiscard]] static std::unexpected<error> not_applied(call_errc code, Cause cause,
-                                                            std::string reason = {}) {
-        return std::unexpected(error{code, false, std::move(cause), std::move(reason)});
+    [[nodiscard]] static unexpected<error> not_applied(call_errc code, Cause cause,
+                                                       std::string reason = {}) {
+        return unexpected(error{code, false, std::move(cause), std::move(reason)});
     }
 
-    [[nodiscard]] static std::unexpected<error> indeterminate(call_errc code, Cause cause,
-                                                              std::string reason = {}) {
-        return std::unexpected(error{code, true, std::move(cause), std::move(reason)});
+    [[nodiscard]] static unexpected<error> indeterminate(call_errc code, Cause cause,
+                                                         std::string reason = {}) {
+        return unexpected(error{code, true, std::move(cause), std::move(reason)});
     }
 };
 
@@ -35583,7 +36169,7 @@ struct calls_of<P, Front> {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/detail/leader_calls.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 [[nodiscard]] constexpr call_errc call_code_of(raft_errc why) noexcept {
     if (why == raft_errc::busy) return call_errc::overloaded;
@@ -35606,7 +36192,7 @@ public:
         };
         if constexpr (requires { p.stopped_by(); }) {
             if (const std::optional<raft_errc> why = p.stopped_by())
-                return std::unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
+                return unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
             return p.with_log(now, out, poll_log);
         } else {
             return poll_log(p);
@@ -35710,7 +36296,7 @@ private:
 }
 
 // <coterie/consensus/detail/client_calls.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class Machine>
 class submit_call : public coterie::detail::call_type<typename Machine::answer, raft_errc,
@@ -35718,8 +36304,8 @@ class submit_call : public coterie::detail::call_type<typename Machine::answer, 
 public:
     explicit submit_call(typename Machine::command command) : command_(std::move(command)) {}
 
-    std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
-                                                              auto& out) const {
+    expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                         auto& out) const {
         const auto number = state.submit(command_, now, out);
         if (number.has_value()) return *number;
         return this->not_applied(call_code_of(number.error()), number.error());
@@ -35757,8 +36343,8 @@ public:
         return waits_for_leader_ && why.cause.has_value() && *why.cause == raft_errc::no_leader;
     }
 
-    std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
-                                                              auto& out) const {
+    expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                         auto& out) const {
         const auto number = state.read(now, out);
         if (number.has_value()) return *number;
 
@@ -35789,7 +36375,7 @@ private:
 template <class Value, class Cause>
 struct task_call : coterie::detail::call_type<Value, Cause, coterie::detail::call_effect::none> {
     template <class T>
-    [[nodiscard]] static call_result<T, Cause> with_call_error(std::expected<T, Cause> result) {
+    [[nodiscard]] static call_result<T, Cause> with_call_error(expected<T, Cause> result) {
         if (result.has_value()) return *std::move(result);
         call_errc code = call_errc::failed;
         if (result.error() == Cause::busy) code = call_errc::overloaded;
@@ -35806,7 +36392,7 @@ class verify_call;
 }
 
 // <coterie/consensus/detail/replica_task.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 struct row_change;
 
@@ -35872,7 +36458,7 @@ struct replica_tasks {
 }
 
 // <coterie/consensus/detail/number_cursor.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class write_cursor {
 public:
@@ -35980,7 +36566,7 @@ private:
 }
 
 // <coterie/consensus/entry_run.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class entry_kind : std::uint8_t {
     command,
@@ -36202,7 +36788,7 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
         encode_body(w, x);
     }
 
-    static std::expected<run, decode_error> decode(reader& r) {
+    static expected<run, decode_error> decode(reader& r) {
         run x;
         decode_into(r, x);
         return r.result(std::move(x));
@@ -36326,7 +36912,7 @@ private:
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/host_traits.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct host_traits {
 
@@ -36369,7 +36955,7 @@ namespace detail {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/detail/command_check.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class command_check {
 public:
@@ -36387,7 +36973,7 @@ public:
     }
 
     template <class Command>
-    std::expected<void, raft_errc> operator()(const Command& c) {
+    expected<void, raft_errc> operator()(const Command& c) {
         if constexpr (std::is_integral_v<Command>) return {};
         bytes_.clear();
         writer w(bytes_);
@@ -36400,7 +36986,7 @@ public:
         const bool is_read = fits && codec<Command>::decode(r).has_value() && r.finish();
         if (bytes_.capacity() > most_kept) bytes_ = std::vector<std::byte>();
         if (is_read) return {};
-        return std::unexpected(fits ? raft_errc::unreadable : raft_errc::too_large);
+        return unexpected(fits ? raft_errc::unreadable : raft_errc::too_large);
     }
 
 private:
@@ -36421,7 +37007,7 @@ private:
 }
 
 // <coterie/consensus/detail/record_positions.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class record_positions {
 public:
@@ -36465,7 +37051,7 @@ private:
 }
 
 // <coterie/consensus/quorum_config.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class vote_result : std::uint8_t {
     pending,
@@ -36487,7 +37073,7 @@ public:
 
     quorum_config() = default;
 
-    [[nodiscard]] static std::expected<quorum_config, configuration_errc> of(
+    [[nodiscard]] static expected<quorum_config, configuration_errc> of(
         const configuration& c, std::span<const std::string> names);
 
     [[nodiscard]] vote_result votes(quorum::node_set granted, quorum::node_set refused) const;
@@ -36597,10 +37183,10 @@ inline quorum::node_set places(const name_list& some, std::span<const std::strin
 
 }
 
-inline std::expected<quorum_config, configuration_errc> quorum_config::of(
+inline expected<quorum_config, configuration_errc> quorum_config::of(
     const configuration& c, std::span<const std::string> names) {
     const auto valid = detail::check_members(c);
-    if (!valid.has_value()) return std::unexpected(valid.error());
+    if (!valid.has_value()) return unexpected(valid.error());
     quorum_config made;
     made.names_.assign(names.begin(), names.end());
     if (detail::counts_new(c))
@@ -36614,7 +37200,7 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
         return made;
     }
     const auto rules = detail::read_rules(c);
-    if (!rules.has_value()) return std::unexpected(rules.error());
+    if (!rules.has_value()) return unexpected(rules.error());
     made.rules_ = {rules->elections.over(made.names_), rules->commits.over(made.names_)};
     return made;
 }
@@ -36682,7 +37268,7 @@ inline quorum::expression quorum_config::commits() const {
 }
 
 // <coterie/consensus/raft_calls.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <class Front>
 class raft_calls : public coterie::detail::call_front<Front> {
@@ -36715,7 +37301,7 @@ protected:
 }
 
 // <coterie/consensus/raft_message.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class raft_kind : std::uint8_t {
     pre_vote,
@@ -36889,7 +37475,7 @@ struct raft_versions {
 
     static std::uint8_t version_of(const T& x) noexcept { return x.cluster_id == 0 ? 1 : 2; }
     static void encode(writer& w, const T& x, std::uint8_t  ) { codec<T>::encode(w, x); }
-    static std::expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
+    static expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
         return codec<T>::decode(r);
     }
 };
@@ -36909,7 +37495,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         if (has_entries(m)) entries_codec::encode_body(w, m.entries);
         if (m.kind == kind::snapshot) w.bytes(m.part);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         decode_into(r, m);
         return r.result(std::move(m));
@@ -37030,7 +37616,7 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
         w.varint(x.commit);
         codec<coterie::consensus::entry_run<Command>>::encode(w, x.entries);
     }
-    static std::expected<record, decode_error> decode(reader& r) {
+    static expected<record, decode_error> decode(reader& r) {
         record x;
         consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
@@ -37052,7 +37638,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
         codec<coterie::consensus::configuration>::encode(w, x.members);
         w.bytes(x.state);
     }
-    static std::expected<snapshot, decode_error> decode(reader& r) {
+    static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         consensus::detail::decode_ballot(r, x);
         x.index = r.varint();
@@ -37079,7 +37665,7 @@ struct coterie::versioned_codec<coterie::consensus::raft_snapshot>
     : coterie::consensus::detail::raft_versions<coterie::consensus::raft_snapshot> {};
 
 // <coterie/consensus/raft_mistake.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") raft_mistake : std::uint8_t {
     vote_not_durable, own_vote_not_durable, campaign_not_durable, vote_cleared_in_term,
@@ -37104,7 +37690,7 @@ struct no_mistakes {
 }
 
 // <coterie/consensus/reused_list.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <class T>
 class reused_list {
@@ -37162,7 +37748,7 @@ private:
 }
 
 // <coterie/consensus/raft_output.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <class Command, class Event>
 struct raft_output {
@@ -37201,7 +37787,7 @@ private:
 }
 
 // <coterie/consensus/basic_raft.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 namespace detail {
 class disk_state;
@@ -37223,7 +37809,7 @@ public:
     using output = raft_output<Command, Event>;
 
     template <class T>
-    using result = std::expected<T, raft_errc>;
+    using result = expected<T, raft_errc>;
 
     template <class Front>
     using hosted_calls = raft_calls<Front>;
@@ -37430,7 +38016,7 @@ private:
     result<void> take_outdated(const std::string& from, const message& m, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
-        return std::unexpected(why);
+        return unexpected(why);
     }
     [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
                                     persist_token after = 0) {
@@ -37714,7 +38300,7 @@ private:
 }
 
 // <coterie/consensus/detail/command_bytes.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class T>
 [[nodiscard]] consteval bool is_measured() noexcept {
@@ -37825,7 +38411,7 @@ template <class Command>
 }
 
 // <coterie/consensus/detail/replica_digest.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 enum class digest_form : std::uint8_t {
     pending,
@@ -37942,7 +38528,7 @@ private:
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/detail/try_catch.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Work, class Caught>
 void try_catch(Work&& work, [[maybe_unused]] Caught&& caught) {
@@ -37998,7 +38584,7 @@ decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
 #define COTERIE_DETAIL_HAS_PTHREADS 0
 #endif
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class snapshot_check {
 public:
@@ -38094,7 +38680,7 @@ private:
 }
 
 // <coterie/consensus/replicated_calls.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <class Front, class Machine>
 class replicated_calls : public raft_calls<Front> {
@@ -38149,7 +38735,7 @@ protected:
 }
 
 // <coterie/consensus/replicated_requests.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 struct backup_part;
 struct verification;
@@ -38165,13 +38751,13 @@ public:
     using replicated_calls<Hosted, Machine>::continue_backup;
     using replicated_calls<Hosted, Machine>::verify_replicas;
 
-    using submit_result = std::expected<typename Machine::answer, raft_errc>;
+    using submit_result = expected<typename Machine::answer, raft_errc>;
 
-    using read_result = std::expected<const Machine*, raft_errc>;
+    using read_result = expected<const Machine*, raft_errc>;
 
-    using backup_result = std::expected<backup_part, backup_errc>;
+    using backup_result = expected<backup_part, backup_errc>;
 
-    using verify_result = std::expected<verification, verify_errc>;
+    using verify_result = expected<verification, verify_errc>;
 
     void submit(const typename Machine::command& command, callback<void(submit_result)> done) {
         request(detail::submit_call<Machine>(command), std::move(done), raft_errc::node_stopped,
@@ -38202,7 +38788,7 @@ private:
             const call_error<Cause>& error = result.error();
             const Cause cause =
                 error.is_indeterminate ? if_unknown : error.cause.value_or(if_not_applied);
-            done(Result(std::unexpect, cause));
+            done(Result(unexpect, cause));
         };
         static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
     }
@@ -38211,7 +38797,7 @@ private:
 }
 
 // <coterie/consensus/session_command.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <class Command>
 struct session_command {
@@ -38244,13 +38830,13 @@ struct coterie::codec<coterie::consensus::session_command<Command>> {
         w.varint(x.acknowledged);
         if (x.client != 0) codec<Command>::encode(w, x.command);
     }
-    static std::expected<value, decode_error> decode(reader& r) {
+    static expected<value, decode_error> decode(reader& r) {
         value x{.client = r.varint()};
         x.sequence = r.varint();
         x.acknowledged = r.varint();
         if (x.client != 0) {
             auto command = codec<Command>::decode(r);
-            if (!command.has_value()) return std::unexpected(command.error());
+            if (!command.has_value()) return unexpected(command.error());
             x.command = *std::move(command);
         }
         return r.result(std::move(x));
@@ -38258,7 +38844,7 @@ struct coterie::codec<coterie::consensus::session_command<Command>> {
 };
 
 // <coterie/consensus/session_table.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class session_verdict : std::uint8_t {
     apply,
@@ -38388,7 +38974,7 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
             }
         }
     }
-    static std::expected<table, decode_error> decode(reader& r) {
+    static expected<table, decode_error> decode(reader& r) {
         table x;
         x.now_ = std::chrono::nanoseconds(r.svarint());
         const std::size_t size = r.count(4);
@@ -38406,9 +38992,9 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
                 if (sequence <= before) return r.fail(decode_errc::invalid_value);
                 before = sequence;
                 auto answer = r.read<Answer>();
-                if (!answer.has_value()) return std::unexpected(answer.error());
+                if (!answer.has_value()) return unexpected(answer.error());
                 if (!r.count_memory(1, sizeof(typename table::given_answer)))
-                    return std::unexpected(r.error());
+                    return unexpected(r.error());
                 s.answers.push_back({sequence, *std::move(answer)});
             }
             x.sessions_.push_back(std::move(s));
@@ -38418,7 +39004,7 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
 };
 
 // <coterie/consensus/basic_replicated.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 class state_store;
 
@@ -38564,7 +39150,7 @@ public:
     using output = typename raft_type::output;
 
     template <class T>
-    using result = std::expected<T, raft_errc>;
+    using result = expected<T, raft_errc>;
 
     template <class Front>
     using hosted_calls = replicated_calls<Front, Machine>;
@@ -38603,25 +39189,25 @@ public:
     result<std::uint64_t> read(steady_time now, output& out);
 
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
-        if (stopped_by_) return std::unexpected(*stopped_by_);
+        if (stopped_by_) return unexpected(*stopped_by_);
         return raft_.read_by_lease(now);
     }
 
     [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const {
-        if (stopped_by_) return std::unexpected(*stopped_by_);
+        if (stopped_by_) return unexpected(*stopped_by_);
         return raft_.read_stale(max_age, now);
     }
 
-    std::expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
+    expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
 
-    std::expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
+    expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
 
-    std::expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
-                                                              output& out);
+    expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
+                                                         output& out);
 
-    std::expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
+    expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
 
-    std::expected<verification, verify_errc> take_verification(std::uint64_t number);
+    expected<verification, verify_errc> take_verification(std::uint64_t number);
 
     result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
                                         output& out) {
@@ -38642,8 +39228,7 @@ public:
         }
     }
 
-    [[nodiscard]] std::expected<void, decode_error> try_restore(persist_token token,
-                                                                const snapshot& s);
+    [[nodiscard]] expected<void, decode_error> try_restore(persist_token token, const snapshot& s);
 
     void run_on(const host_traits& host);
     void start(steady_time now, output& out);
@@ -38722,9 +39307,9 @@ private:
 
     [[nodiscard]] std::vector<std::byte> encode_state() const;
     template <class State>
-    [[nodiscard]] static std::expected<std::pair<session_table<answer>, State>, decode_error>
+    [[nodiscard]] static expected<std::pair<session_table<answer>, State>, decode_error>
     decode_state(std::span<const std::byte> state);
-    [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
+    [[nodiscard]] expected<void, decode_error> load_state(std::span<const std::byte> state);
     [[nodiscard]] static bool decodes(std::span<const std::byte> state) {
         return decode_state<Machine>(state).has_value();
     }
@@ -38785,7 +39370,7 @@ private:
 }
 
 // <coterie/consensus/impl/raft/cluster_id.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::save_identity(steady_time now, output& out) {
@@ -38882,7 +39467,7 @@ void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, outp
 }
 
 // <coterie/consensus/impl/raft/elections.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::may_campaign() const noexcept {
@@ -38902,9 +39487,9 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
     wake(now, out);
     if (role_ == raft_role::leader) return {};
-    if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
+    if (!may_campaign()) return unexpected(raft_errc::unknown_member);
     if (now < promised_until_ && has_promised(identity_.name, now))
-        return std::unexpected(raft_errc::leader_is_there);
+        return unexpected(raft_errc::leader_is_there);
     begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
                    out);
     return {};
@@ -39061,10 +39646,9 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     const std::size_t peer = find(node);
-    if (peer == nobody || peers_[peer].is_learner)
-        return std::unexpected(raft_errc::unknown_member);
+    if (peer == nobody || peers_[peer].is_learner) return unexpected(raft_errc::unknown_member);
     if (peer == self_) return {};
     successor_ = node;
     transfer_ends_at_ = saturating_add(now, options_.election_timeout);
@@ -39086,7 +39670,7 @@ bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
 }
 
 // <coterie/consensus/impl/raft/hibernation.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
@@ -39137,7 +39721,7 @@ void basic_raft<C, E, M>::wake_voters(output& out) {
 }
 
 // <coterie/consensus/detail/names.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 [[nodiscard, gnu::always_inline]] inline bool same_name(std::string_view a,
                                                         std::string_view b) noexcept {
@@ -39180,7 +39764,7 @@ namespace coterie::inline v0::consensus::detail {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/core/detail/start_number.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 [[nodiscard]] inline std::uint64_t start_number(std::string_view name, std::uint64_t boot,
                                                 steady_time now) noexcept {
@@ -39197,7 +39781,7 @@ namespace coterie::inline v0::detail {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/impl/raft/lifecycle.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
@@ -39391,7 +39975,7 @@ raft_status basic_raft<C, E, M>::status() const {
 }
 
 // <coterie/consensus/impl/raft/members.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
@@ -39463,11 +40047,10 @@ const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody)
-        return std::unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     const bool is_pending = applied_ < pending_change_;
-    if (is_pending && options_.checks_changes) return std::unexpected(raft_errc::change_pending);
+    if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
     return {};
 }
 
@@ -39514,9 +40097,8 @@ auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_tim
         if (!quorums.has_value()) continue;
 
         if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
-            return std::unexpected(raft_errc::no_quorum);
-        if (!quorums->is_commit_quorum(responding))
-            return std::unexpected(raft_errc::change_pending);
+            return unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding)) return unexpected(raft_errc::change_pending);
     }
     return {};
 }
@@ -39536,7 +40118,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
                                          steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
+    if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
     std::vector<member_change> all(changes.begin(), changes.end());
 
     for (const member_change& c : changes)
@@ -39544,11 +40126,11 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
             members_.disk_of(c.node) != nullptr && is_down(c.node, now))
             all.push_back({change_kind::add_voter, c.node});
     auto next = change(latest_members(), all, path);
-    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (!next.has_value()) return unexpected(raft_errc::bad_change);
     if (const auto safe = check_responding(*next, now); !safe.has_value()) {
 
         active_at_ = saturating_add(now, std::chrono::minutes(1));
-        return std::unexpected(safe.error());
+        return unexpected(safe.error());
     }
     return append_members(*std::move(next), now, out);
 }
@@ -39556,9 +40138,9 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
+    if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
     auto next = consensus::leave_joint(latest_members());
-    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (!next.has_value()) return unexpected(raft_errc::bad_change);
     return append_members(*std::move(next), now, out);
 }
 
@@ -39609,7 +40191,7 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     std::sort(voters.begin(), voters.end());
     configuration forced{.voters = std::move(voters)};
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
-        return std::unexpected(raft_errc::unknown_member);
+        return unexpected(raft_errc::unknown_member);
     if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
     wake(now, out);
     follow(term_ + 1, {}, now, out);
@@ -39630,7 +40212,7 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
 }
 
 // <coterie/consensus/impl/raft/messages.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
@@ -39656,12 +40238,12 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
                                        output& out) -> result<std::size_t> {
     if (!is_own_cluster(from, m)) {
         refuse_cluster(from, m, now, out);
-        return std::unexpected(raft_errc::other_cluster);
+        return unexpected(raft_errc::other_cluster);
     }
     const std::size_t peer = find(from);
     const bool is_self = peer == nobody ? from == identity_.name : peer == self_;
     if (m.term > max_index || m.index > max_index || is_self)
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     if (peer == nobody || m.disk == 0) return peer;
     peer_progress& p = peers_[peer];
 
@@ -39672,21 +40254,21 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
     if (role_ == raft_role::leader &&
         (m.term < term_ || ((p.match > 0 || p.match_round > 0) && !is_fresh)))
-        return std::unexpected(raft_errc::lost_disk);
+        return unexpected(raft_errc::lost_disk);
     if (std::exchange(p.new_disk, m.disk) == 0)
         tell({.what = raft_event::kind::disk_lost, .node = p.name}, out);
-    return std::unexpected(raft_errc::lost_disk);
+    return unexpected(raft_errc::lost_disk);
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t peer,
                                         const message& m) const -> result<void> {
-    if (m.log_term > m.term) return std::unexpected(raft_errc::contradiction);
+    if (m.log_term > m.term) return unexpected(raft_errc::contradiction);
     switch (m.kind) {
         case raft_kind::pre_vote:
         case raft_kind::vote: return {};
         case raft_kind::read_answer:
-            if (m.term == term_ && from != leader_) return std::unexpected(raft_errc::stranger);
+            if (m.term == term_ && from != leader_) return unexpected(raft_errc::stranger);
             return {};
         case raft_kind::append:
         case raft_kind::heartbeat:
@@ -39695,18 +40277,17 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
 
             if (m.term == term_ && (role_ == raft_role::leader ||
                                     (!leader_.empty() && !detail::same_name(leader_, from))))
-                return std::unexpected(raft_errc::contradiction);
+                return unexpected(raft_errc::contradiction);
             if (m.kind == raft_kind::append) return check_entries(m);
             return m.kind == raft_kind::snapshot ? check_part(m) : result<void>();
         default: break;
     }
-    if (peer == nobody) return std::unexpected(raft_errc::stranger);
+    if (peer == nobody) return unexpected(raft_errc::stranger);
     if (m.kind == raft_kind::proposal && !m.entries.marks().empty())
-        return std::unexpected(
-            raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     if (m.kind == raft_kind::append_answer && m.term == term_ && role_ == raft_role::leader &&
         m.index > last_index())
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     return {};
 }
 
@@ -39870,7 +40451,7 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& 
 }
 
 // <coterie/consensus/impl/raft/persistence.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::add_write() {
@@ -39993,7 +40574,7 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
 }
 
 // <coterie/consensus/impl/raft/reads.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
@@ -40135,8 +40716,8 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (leader_.empty()) return std::unexpected(raft_errc::not_leader);
-    if (reads_.size() >= options_.max_reads) return std::unexpected(raft_errc::busy);
+    if (leader_.empty()) return unexpected(raft_errc::not_leader);
+    if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
     const std::uint64_t number = ++last_read_;
     reads_.push_back(
         {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
@@ -40248,43 +40829,43 @@ bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
-        return std::unexpected(raft_errc::no_lease);
+        return unexpected(raft_errc::no_lease);
     return {};
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_time now) const
     -> result<void> {
-    if (fresh_clock_ == 0 || applied_ < fresh_commit_) return std::unexpected(raft_errc::too_old);
+    if (fresh_clock_ == 0 || applied_ < fresh_commit_) return unexpected(raft_errc::too_old);
     const nanoseconds age(static_cast<nanoseconds::rep>(clock_value(now) - fresh_clock_));
-    if (age > shortened(max_age)) return std::unexpected(raft_errc::too_old);
+    if (age > shortened(max_age)) return unexpected(raft_errc::too_old);
     return {};
 }
 
 }
 
 // <coterie/consensus/impl/raft/replication.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_commands(std::span<const C> commands) -> result<std::size_t> {
     if constexpr (checks_commands)
         for (const C& c : commands)
             if (const result<void> good = check_(c); !good.has_value())
-                return std::unexpected(good.error());
+                return unexpected(good.error());
     std::size_t bytes = commands.size() * sizeof(C);
     if constexpr (detail::sized_command<C>) {
         bytes = 0;
         for (const C& c : commands) {
             const std::size_t size = detail::command_bytes(c);
-            if (size > options_.max_command_bytes) return std::unexpected(raft_errc::too_large);
+            if (size > options_.max_command_bytes) return unexpected(raft_errc::too_large);
             bytes += size;
         }
     }
     if (commands.size() > 1 && bytes > options_.max_uncommitted_bytes)
-        return std::unexpected(raft_errc::too_large);
+        return unexpected(raft_errc::too_large);
     return bytes;
 }
 
@@ -40292,9 +40873,8 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
     -> result<std::uint64_t> {
     const result<std::size_t> bytes = role_ == raft_role::leader ? check_commands(commands) : 0;
-    const result<std::uint64_t> index = bytes.has_value()
-                                            ? append_commands(commands, *bytes, now, out)
-                                            : std::unexpected(bytes.error());
+    const result<std::uint64_t> index =
+        bytes.has_value() ? append_commands(commands, *bytes, now, out) : unexpected(bytes.error());
     if (!index.has_value()) ++refused_proposals_;
     return index;
 }
@@ -40303,11 +40883,10 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
                                           steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (role_ != raft_role::leader || self_ == nobody)
-        return std::unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > options_.max_uncommitted_bytes)
-        return std::unexpected(raft_errc::busy);
+        return unexpected(raft_errc::busy);
     if (commands.empty()) return log_.next();
     return append_own([&](entry_run<C>& log) { log.push_all(term_, commands); }, now, out);
 }
@@ -40316,10 +40895,9 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (leader_.empty() || role_ == raft_role::leader)
-        return std::unexpected(raft_errc::not_leader);
+    if (leader_.empty() || role_ == raft_role::leader) return unexpected(raft_errc::not_leader);
     if (const result<std::size_t> good = check_commands(commands); !good.has_value())
-        return std::unexpected(good.error());
+        return unexpected(good.error());
     const bool has_one = !out.messages.empty() && out.messages.back().to == leader_ &&
                          out.messages.back().message.kind == raft_kind::proposal;
     message* m = has_one ? &out.messages.back().message : nullptr;
@@ -40540,11 +41118,11 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
     const std::uint64_t first_term = e.term_at(e.first());
     if (e.first() != m.index + 1 || first_term == 0 || first_term < m.log_term ||
         e.term_at(e.next() - 1) > m.term)
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
 
     for (const entry_mark& mark : e.marks())
         if (mark.kind == entry_kind::members && !mark.members.validate().has_value())
-            return std::unexpected(raft_errc::contradiction);
+            return unexpected(raft_errc::contradiction);
 
     constexpr std::size_t beginnings = std::size_t{32} << 10;
     if (waiting_bytes_ <= beginnings) return {};
@@ -40554,7 +41132,7 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
     if (last_term() < m.term) most = std::max(most, options_.max_snapshot_bytes);
     most += beginnings;
     if (m.commit < e.next() - 1 && waiting_bytes_ > most && waiting_bytes_ + bytes > most)
-        return std::unexpected(raft_errc::busy);
+        return unexpected(raft_errc::busy);
     return {};
 }
 
@@ -40654,7 +41232,7 @@ void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, ou
 }
 
 // <coterie/consensus/impl/raft/roles.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::follow(std::uint64_t term, const std::string& leader, steady_time now,
@@ -40725,7 +41303,7 @@ bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
 }
 
 // <coterie/consensus/impl/raft/snapshots.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time now,
@@ -40880,11 +41458,11 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady_time now,
                                         output& out) -> result<void> {
     is_state_wanted_ = false;
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     if (state.size() > options_.max_snapshot_bytes) {
         ++too_large_snapshots_;
         decline_snapshot(transfer_failure::too_large, now, out);
-        return std::unexpected(raft_errc::too_large);
+        return unexpected(raft_errc::too_large);
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
     writer w(leaving_.bytes);
@@ -40947,10 +41525,10 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
     if (m.index <= commit_) return {};
     if (m.size > options_.max_snapshot_bytes + max_members_bytes)
-        return std::unexpected(raft_errc::too_large);
+        return unexpected(raft_errc::too_large);
 
     if (m.index > max_index / 2 || m.offset > m.size || m.part.size() > m.size - m.offset)
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     return {};
 }
 
@@ -41038,7 +41616,7 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
 }
 
 // <coterie/consensus/raft.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable Command>
 using raft = basic_raft<Command>;
@@ -41046,26 +41624,25 @@ using raft = basic_raft<Command>;
 }
 
 // <coterie/consensus/impl/replicated/client.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
-    if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
+    if (stopped_by_) return unexpected(*stopped_by_);
+    if (commands.size() > options_.max_under_way) return unexpected(raft_errc::too_large);
     if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
-        return std::unexpected(raft_errc::state_too_large);
+        return unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         const std::size_t size = bytes_of(c);
-        if (size > options_.raft.max_command_bytes) return std::unexpected(raft_errc::too_large);
-        if (const result<void> good = check_(c); !good.has_value())
-            return std::unexpected(good.error());
+        if (size > options_.raft.max_command_bytes) return unexpected(raft_errc::too_large);
+        if (const result<void> good = check_(c); !good.has_value()) return unexpected(good.error());
         bytes += size;
     }
     if (requests_.size() - begin_ + commands.size() > options_.max_under_way ||
         (under_way_bytes_ > 0 && bytes > options_.raft.max_uncommitted_bytes))
-        return std::unexpected(raft_errc::busy);
+        return unexpected(raft_errc::busy);
 
     return stop_on_exception([&] { return enqueue(commands, bytes, now, out); });
 }
@@ -41079,7 +41656,7 @@ auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> comman
     for (const auto& c : commands) requests_.push_back({c});
     const auto take_back = [&](raft_errc why) {
         requests_.resize(before, request{{}, true});
-        return std::unexpected(why);
+        return unexpected(why);
     };
     if (session_ == 0) {
         must_send_ = must_send_ || asked_by_ == 0;
@@ -41218,7 +41795,7 @@ void basic_replicated<S, M>::finish_known(output& out) {
 }
 
 // <coterie/consensus/impl/replicated/lifecycle.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable_machine S, class M>
 basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
@@ -41271,9 +41848,9 @@ void basic_replicated<S, M>::start(steady_time now, output& out) {
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
                                      output& out) -> result<void> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if (stopped_by_) return unexpected(*stopped_by_);
     if constexpr (is_stored)
-        if (disk_.must_refuse(m)) return std::unexpected(raft_errc::busy);
+        if (disk_.must_refuse(m)) return unexpected(raft_errc::busy);
     const result<void> taken = raft_.receive(from, m, now, out);
     if constexpr (is_stored)
         if (taken.has_value() && is_on_disk()) disk_.receive(*this, from, m, now, out);
@@ -41310,8 +41887,8 @@ void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
-    -> std::expected<void, decode_error> {
-    std::expected<void, decode_error> loaded;
+    -> expected<void, decode_error> {
+    expected<void, decode_error> loaded;
     if constexpr (is_stored)
         if (is_on_disk()) loaded = disk_.restore(*this, s);
     if constexpr (encodable<S>)
@@ -41337,7 +41914,7 @@ void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_stat
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if (stopped_by_) return unexpected(*stopped_by_);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
@@ -41346,7 +41923,7 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
 }
 
 // <coterie/consensus/impl/replicated/state_machine.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
@@ -41460,20 +42037,19 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
 template <replicable_machine S, class M>
 template <class State>
 auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
-    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
+    -> expected<std::pair<session_table<answer>, State>, decode_error> {
     reader r(state, coterie::detail::stored_limits());
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<State>();
-    if (!r.finish() || !sessions.has_value() || !machine.has_value())
-        return std::unexpected(r.error());
+    if (!r.finish() || !sessions.has_value() || !machine.has_value()) return unexpected(r.error());
     return std::pair(*std::move(sessions), *std::move(machine));
 }
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
-    -> std::expected<void, decode_error> {
+    -> expected<void, decode_error> {
     auto decoded = decode_state<S>(state);
-    if (!decoded.has_value()) return std::unexpected(decoded.error());
+    if (!decoded.has_value()) return unexpected(decoded.error());
     sessions_ = std::move(decoded->first);
     machine_ = std::move(decoded->second);
     snapshot_bytes_ = state.size();
@@ -41542,7 +42118,7 @@ void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
 }
 
 // <coterie/consensus/replicated.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable_machine Machine>
 using replicated = basic_replicated<Machine>;
@@ -41554,7 +42130,7 @@ using replicated = basic_replicated<Machine>;
 #if defined(COTERIE_WITH_CONSENSUS)
 
 // <coterie/consensus/backup.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 struct backup_part {
     std::uint64_t number = 0;
@@ -41582,7 +42158,7 @@ public:
 
     bool is_asked = true;
 
-    std::optional<std::expected<backup_part, backup_errc>> result;
+    std::optional<expected<backup_part, backup_errc>> result;
 
 private:
     using event = typename R::event;
@@ -41681,9 +42257,9 @@ private:
         encoding_ = std::vector<std::byte>();
     }
 
-    std::expected<backup_part, backup_errc> next_part() {
+    expected<backup_part, backup_errc> next_part() {
         has_ended_ = error_.has_value();
-        if (error_.has_value()) return std::unexpected(*error_);
+        if (error_.has_value()) return unexpected(*error_);
         backup_part part{
             .number = this->number, .bytes = std::exchange(head_, {}), .offset = sent_};
         const auto frames = rows_.part(taken_, most_part_bytes);
@@ -41725,7 +42301,7 @@ class backup_call : public task_call<backup_part, backup_errc> {
 public:
     explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
 
-    std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
+    expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
         return with_call_error(number_.has_value() ? state.continue_backup(*number_, now, out)
                                                    : state.backup(now, out));
     }
@@ -41742,13 +42318,13 @@ private:
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::backup(steady_time now, output& out)
-    -> std::expected<std::uint64_t, backup_errc> {
-    if (stopped_by_) return std::unexpected(backup_errc::node_stopped);
-    if (tasks_.all.size() >= most_tasks) return std::unexpected(backup_errc::busy);
+    -> expected<std::uint64_t, backup_errc> {
+    if (stopped_by_) return unexpected(backup_errc::node_stopped);
+    if (tasks_.all.size() >= most_tasks) return unexpected(backup_errc::busy);
     const result<std::uint64_t> confirmation = raft_.read(now, out);
     if (!confirmation.has_value())
-        return std::unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
-                                                                       : backup_errc::no_leader);
+        return unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
+                                                                  : backup_errc::no_leader);
     tasks_.all.push_back(new detail::backup_task<basic_replicated>(*this, *confirmation));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
@@ -41757,12 +42333,12 @@ auto basic_replicated<S, M>::backup(steady_time now, output& out)
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time now, output& out)
-    -> std::expected<std::uint64_t, backup_errc> {
-    if (stopped_by_) return std::unexpected(backup_errc::node_stopped);
+    -> expected<std::uint64_t, backup_errc> {
+    if (stopped_by_) return unexpected(backup_errc::node_stopped);
     settle(now, out);
     auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
-    if (task == nullptr || stopped_by_) return std::unexpected(backup_errc::interrupted);
-    if (task->is_asked || task->result.has_value()) return std::unexpected(backup_errc::busy);
+    if (task == nullptr || stopped_by_) return unexpected(backup_errc::interrupted);
+    if (task->is_asked || task->result.has_value()) return unexpected(backup_errc::busy);
     task->is_asked = true;
     settle(now, out);
     return number;
@@ -41770,10 +42346,10 @@ auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time n
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::take_backup_part(std::uint64_t number)
-    -> std::expected<backup_part, backup_errc> {
+    -> expected<backup_part, backup_errc> {
     auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
-    if (task == nullptr) return std::unexpected(backup_errc::interrupted);
-    if (!task->result.has_value()) return std::unexpected(backup_errc::busy);
+    if (task == nullptr) return unexpected(backup_errc::interrupted);
+    if (!task->result.has_value()) return unexpected(backup_errc::busy);
     return *std::exchange(task->result, std::nullopt);
 }
 
@@ -41793,14 +42369,14 @@ void replicated_requests<Hosted, Machine, Event>::continue_backup(
 }
 
 // <coterie/consensus/backup_file.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-using backup_source = callback<std::expected<std::span<const std::byte>, backup_error>()>;
+using backup_source = callback<expected<std::span<const std::byte>, backup_error>()>;
 
 namespace detail {
-[[nodiscard]] inline std::unexpected<backup_error> backup_file_error(const std::string& path,
-                                                                     file_errc why) {
-    return std::unexpected(backup_error{backup_errc::storage, path + ": " + describe(why)});
+[[nodiscard]] inline unexpected<backup_error> backup_file_error(const std::string& path,
+                                                                file_errc why) {
+    return unexpected(backup_error{backup_errc::storage, path + ": " + describe(why)});
 }
 }
 
@@ -41809,17 +42385,16 @@ template <file_system Files>
                                              std::uint64_t offset = 0,
                                              std::uint64_t size = ~std::uint64_t{0}) {
     constexpr std::size_t buffer_bytes = std::size_t{256} << 10;
-    return
-        [&files, path = std::move(path), offset, size,
-         buffer = std::vector<std::byte>(
-             buffer_bytes)]() mutable -> std::expected<std::span<const std::byte>, backup_error> {
-            if (size < buffer.size()) buffer.resize(static_cast<std::size_t>(size));
-            const auto count = files.read(path, offset, buffer);
-            if (!count.has_value()) return detail::backup_file_error(path, count.error());
-            offset += *count;
-            size -= *count;
-            return std::span<const std::byte>(buffer).first(*count);
-        };
+    return [&files, path = std::move(path), offset, size,
+            buffer = std::vector<std::byte>(
+                buffer_bytes)]() mutable -> expected<std::span<const std::byte>, backup_error> {
+        if (size < buffer.size()) buffer.resize(static_cast<std::size_t>(size));
+        const auto count = files.read(path, offset, buffer);
+        if (!count.has_value()) return detail::backup_file_error(path, count.error());
+        offset += *count;
+        size -= *count;
+        return std::span<const std::byte>(buffer).first(*count);
+    };
 }
 
 template <file_system Files>
@@ -41838,7 +42413,7 @@ public:
 
     [[nodiscard]] const std::string& temporary_path() const noexcept { return temporary_; }
 
-    std::expected<void, backup_error> write(std::span<const std::byte> bytes) {
+    expected<void, backup_error> write(std::span<const std::byte> bytes) {
         if (state_.has_value()) note(files_->append(temporary_, bytes));
         unsynced_ += bytes.size();
         if (state_.has_value() && unsynced_ >= sync_bytes) {
@@ -41848,7 +42423,7 @@ public:
         return state_;
     }
 
-    std::expected<void, backup_error> commit() {
+    expected<void, backup_error> commit() {
         const std::size_t slash = path_.rfind('/');
         const std::string directory =
             slash == std::string::npos ? "." : path_.substr(0, slash == 0 ? 1 : slash);
@@ -41862,7 +42437,7 @@ private:
 
     static constexpr std::size_t sync_bytes = std::size_t{16} << 20;
 
-    void note(const std::expected<void, file_errc>& done) {
+    void note(const expected<void, file_errc>& done) {
         if (!done.has_value()) state_ = detail::backup_file_error(path_, done.error());
     }
 
@@ -41870,7 +42445,7 @@ private:
     std::string path_;
     std::string temporary_;
     std::size_t unsynced_ = 0;
-    std::expected<void, backup_error> state_;
+    expected<void, backup_error> state_;
 };
 
 }
@@ -41880,7 +42455,7 @@ private:
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/detail/failure_of.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Error>
 void append_cause(std::string& out, [[maybe_unused]] const Error& error) {
@@ -41918,12 +42493,12 @@ template <class Call>
 #if defined(COTERIE_WITH_CONSENSUS)
 
 // <coterie/consensus/detail/disk_state.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class disk_state {
 public:
     template <class R>
-    std::expected<void, decode_error> restore(R& r, const raft_snapshot& s);
+    expected<void, decode_error> restore(R& r, const raft_snapshot& s);
 
     template <class R>
     [[nodiscard]] std::string problem(R& r) const;
@@ -42014,7 +42589,7 @@ private:
     template <class R>
     static void offer(R& r, const raft_snapshot& header);
     template <class R>
-    std::expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
+    expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
     template <class R>
     void prefetch(R& r);
     template <class R>
@@ -42103,7 +42678,7 @@ void disk_state::offer(R& r, const raft_snapshot& header) {
 }
 
 template <class R>
-std::expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot& s) {
+expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot& s) {
     if (std::equal(s.state.begin(), s.state.end(), marker.begin(), marker.end())) return {};
 
     const auto header = decode_header<R>(store_of(r).header());
@@ -42115,11 +42690,11 @@ std::expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot&
 }
 
 template <class R>
-std::expected<void, decode_error> disk_state::import_state(R& r, std::span<const std::byte> state) {
+expected<void, decode_error> disk_state::import_state(R& r, std::span<const std::byte> state) {
     using machine = decltype(R::machine_);
     if constexpr (requires { typename machine::in_memory; }) {
         auto decoded = R::template decode_state<typename machine::in_memory>(state);
-        if (!decoded.has_value()) return std::unexpected(decoded.error());
+        if (!decoded.has_value()) return unexpected(decoded.error());
         store_of(r).erase_all();
         r.sessions_ = std::move(decoded->first);
         call_machine(r, "import_state", [&]() -> decltype(auto) {
@@ -42348,7 +42923,7 @@ void disk_state::stop(R& r, typename R::output& out) {
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
 
 // <coterie/core/detail/record_frame.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct log_file_header {
     static constexpr std::size_t size = 24;
@@ -42417,19 +42992,17 @@ struct record_frame {
 }
 
 // <coterie/core/detail/log_files.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
-using log_result = std::expected<T, record_log_error>;
+using log_result = expected<T, record_log_error>;
 
-inline std::unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
-                                                   std::uint64_t offset = 0) {
-    return std::unexpected(
-        record_log_error{.code = code, .file = std::move(file), .offset = offset});
+inline unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
+                                              std::uint64_t offset = 0) {
+    return unexpected(record_log_error{.code = code, .file = std::move(file), .offset = offset});
 }
 
-inline std::unexpected<record_log_error> missing_records(std::string file,
-                                                         std::uint64_t offset = 0) {
+inline unexpected<record_log_error> missing_records(std::string file, std::uint64_t offset = 0) {
     auto error = log_error(record_log_errc::missing, std::move(file), offset);
     error.error().option =
         "restore the newest content of this file, or treat the whole directory as a lost disk";
@@ -42491,7 +43064,7 @@ public:
             return failed(path, gone.error());
         std::uint64_t size = 0;
         const auto done = put(path, size, header.encode());
-        if (!done.has_value()) return std::unexpected(done.error());
+        if (!done.has_value()) return unexpected(done.error());
         return size;
     }
 
@@ -42526,11 +43099,11 @@ public:
     void remove(const std::string& path) { (void)files_->remove(path); }
 
 private:
-    std::unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
+    unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
         if (cause == file_errc::too_many_open)
             return log_error(record_log_errc::too_many_open, path);
         unusable_ = true;
-        return std::unexpected(
+        return unexpected(
             record_log_error{.code = record_log_errc::files_failed, .file = path, .cause = cause});
     }
 
@@ -42542,7 +43115,7 @@ private:
 }
 
 // <coterie/core/detail/segment_reader.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <file_system Files>
 class file_window {
@@ -42561,7 +43134,7 @@ public:
             begin_ = offset;
             if (const auto done = read(offset, held_); !done.has_value()) {
                 held_.clear();
-                return std::unexpected(done.error());
+                return unexpected(done.error());
             }
         }
         return std::span<const std::byte>(held_).subspan(static_cast<std::size_t>(offset - begin_),
@@ -42571,7 +43144,7 @@ public:
     log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
         const auto got = files_->read(path_, offset, into);
         if (got.has_value() && *got == into.size()) return {};
-        return std::unexpected(
+        return unexpected(
             record_log_error{.code = record_log_errc::files_failed,
                              .file = path_,
                              .cause = got.has_value() ? file_errc::io_error : got.error()});
@@ -42590,7 +43163,7 @@ log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::
     constexpr std::size_t size = log_file_header::size;
     if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
     const auto bytes = file.view(0, size);
-    if (!bytes.has_value()) return std::unexpected(bytes.error());
+    if (!bytes.has_value()) return unexpected(bytes.error());
     const auto found = bytes->template first<size>();
     if (!log_file_header::is_whole(found)) return log_error(record_log_errc::damaged, file.path());
     if (found[7] > log_file_header::version)
@@ -42610,7 +43183,7 @@ public:
                                            std::uint64_t first) {
         file_window<Files> file(files, std::move(path), size);
         const auto salt = read_header(file, 'r', first);
-        if (!salt.has_value()) return std::unexpected(salt.error());
+        if (!salt.has_value()) return unexpected(salt.error());
         return segment_reader(std::move(file), *salt, first);
     }
 
@@ -42619,7 +43192,7 @@ public:
         const std::optional<std::span<const std::byte>> none;
         while (file_.size() - offset_ >= header_size) {
             const auto header = file_.view(offset_, header_size);
-            if (!header.has_value()) return std::unexpected(header.error());
+            if (!header.has_value()) return unexpected(header.error());
             const auto frame = record_frame::decode(salt_, header->template first<header_size>());
             if (!frame.has_value()) return none;
             if (frame->is_mark()) {
@@ -42631,7 +43204,7 @@ public:
             if (frame->number != number_ || frame->size > file_.size() - offset_ - header_size)
                 return none;
             const auto whole = file_.view(offset_, header_size + frame->size);
-            if (!whole.has_value()) return std::unexpected(whole.error());
+            if (!whole.has_value()) return unexpected(whole.error());
             const auto record = whole->subspan(header_size);
             if (crc32c(record, salt_) != frame->sum) return none;
             synced_ = std::max(synced_, frame->synced());
@@ -42644,7 +43217,7 @@ public:
 
     log_result<std::span<const std::byte>> next_whole() {
         const auto found = next();
-        if (!found.has_value()) return std::unexpected(found.error());
+        if (!found.has_value()) return unexpected(found.error());
         const std::optional<std::span<const std::byte>>& record = *found;
         if (!record.has_value()) return log_error(record_log_errc::damaged, path(), offset_);
         return *record;
@@ -42657,7 +43230,7 @@ public:
         std::uint64_t synced = synced_;
         for (std::uint64_t at = offset_; file_.size() - at >= header_size; ++at) {
             const auto header = file_.view(at, header_size);
-            if (!header.has_value()) return std::unexpected(header.error());
+            if (!header.has_value()) return unexpected(header.error());
             const auto number = load<std::uint64_t, std::endian::little>(header->data() + 8);
             if (number < number_ || number > last) continue;
             const auto frame = record_frame::decode(salt_, header->template first<header_size>());
@@ -42685,7 +43258,7 @@ private:
 }
 
 // <coterie/core/detail/log_progress.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct log_progress {
     std::uint64_t synced = 0;
@@ -42707,10 +43280,10 @@ public:
         file_window<Files> file(files.files(), files.path(name), size);
         const auto salt = read_header(file, kind, 0);
         if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
-        if (!salt.has_value()) return std::unexpected(salt.error());
+        if (!salt.has_value()) return unexpected(salt.error());
         for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
             const auto entry = file.view(at, entry_size);
-            if (!entry.has_value()) return std::unexpected(entry.error());
+            if (!entry.has_value()) return unexpected(entry.error());
             const auto number = [&entry](std::size_t offset) {
                 return load<std::uint64_t, std::endian::little>(entry->data() + offset);
             };
@@ -42735,7 +43308,7 @@ public:
         const std::string fresh = files.path(new_name);
         auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
         auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
-                                     : std::unexpected(size.error());
+                                     : unexpected(size.error());
         if (done.has_value()) done = files.publish(fresh, files.path(name));
         if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
         size_ = *size;
@@ -42768,7 +43341,7 @@ private:
 }
 
 // <coterie/core/record_log.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct record_log_options {
 
@@ -42799,16 +43372,15 @@ class record_log {
 public:
 
     template <class T>
-    using result = std::expected<T, record_log_error>;
+    using result = expected<T, record_log_error>;
 
     static result<record_log> open(Files& files, std::string directory,
                                    const record_log_options& options = {}) {
         if (const char* const bad = options.find_bad())
-            return std::unexpected(
+            return unexpected(
                 record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
         record_log log(files, std::move(directory), options);
-        if (const auto done = log.recover(); !done.has_value())
-            return std::unexpected(done.error());
+        if (const auto done = log.recover(); !done.has_value()) return unexpected(done.error());
         return log;
     }
     record_log(record_log&&) noexcept = default;
@@ -42927,10 +43499,9 @@ void record_log<Files>::collect(std::span<const std::byte> record) {
 
 template <file_system Files>
 auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
-    if (const auto usable = files_.usable(); !usable.has_value())
-        return std::unexpected(usable.error());
+    if (const auto usable = files_.usable(); !usable.has_value()) return unexpected(usable.error());
     if (leftovers_.has_value())
-        if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
+        if (const auto done = repair(); !done.has_value()) return unexpected(done.error());
     if (record.size() > max_record_bytes())
         return detail::log_error(record_log_errc::record_too_large, files_.directory());
     if (collected_.size() + record.size() > options_.max_collected_bytes)
@@ -42982,7 +43553,7 @@ auto record_log<Files>::begin_segment() -> result<void> {
     }
     const std::uint64_t first = written_ + 1;
     const auto size = files_.make(new_segment(), {.kind = 'r', .number = first, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
+    if (!size.has_value()) return unexpected(size.error());
     return add_segment({.first = first, .size = *size});
 }
 
@@ -43020,11 +43591,11 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
         const std::uint64_t end = i + 1 < segments_.size() ? segments_[i + 1].first : next_;
         if (end <= covered_ + 1) continue;
         auto records = open(segments_[i]);
-        if (!records.has_value()) return std::unexpected(records.error());
+        if (!records.has_value()) return unexpected(records.error());
         while (records->number() < end) {
             const std::uint64_t number = records->number();
             const auto record = records->next_whole();
-            if (!record.has_value()) return std::unexpected(record.error());
+            if (!record.has_value()) return unexpected(record.error());
             if (number <= covered_) continue;
             if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
                 visit(number, *record);
@@ -43048,7 +43619,7 @@ auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
     if (const auto done = repair(); !done.has_value()) return done;
     begun_.reset();
     const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
+    if (!size.has_value()) return unexpected(size.error());
     begun_ = snapshot{.covers = covers, .size = *size, .unsynced = 0, .sum = salt_};
     return {};
 }
@@ -43110,11 +43681,11 @@ auto record_log<Files>::read_snapshot() const -> result<std::vector<std::byte>> 
     if (covered_ == 0) return data;
     detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
     const auto salt = detail::read_header(file, 's', covered_);
-    if (!salt.has_value()) return std::unexpected(salt.error());
+    if (!salt.has_value()) return unexpected(salt.error());
     constexpr std::uint64_t begin = detail::log_file_header::size;
     data.resize(static_cast<std::size_t>(snapshot_size_ - begin));
     if (const auto done = file.read(begin, data); !done.has_value())
-        return std::unexpected(done.error());
+        return unexpected(done.error());
     const auto damaged = detail::log_error(record_log_errc::damaged, file.path(), begin);
     if (data.size() < 4) return damaged;
     const auto sum = detail::load<std::uint32_t, std::endian::little>(&data[data.size() - 4]);
@@ -43128,7 +43699,7 @@ auto record_log<Files>::recover() -> result<void> {
     const auto no_log = detail::log_error(record_log_errc::no_log, files_.directory());
     if (!options_.create && !files_.files().list(files_.directory()).has_value()) return no_log;
     const auto found = files_.take();
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     for (const file_entry& f : *found)
         if (const auto first = detail::number_in(f.name, ".log"))
             segments_.push_back({.first = *first, .size = f.size});
@@ -43178,7 +43749,7 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
     if (covered_ != 0) {
         detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
         const auto salt = detail::read_header(file, 's', covered_);
-        if (!salt.has_value()) return std::unexpected(salt.error());
+        if (!salt.has_value()) return unexpected(salt.error());
     }
     std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
@@ -43210,10 +43781,10 @@ auto record_log<Files>::check_segments() -> result<void> {
         const bool is_last = i + 1 == segments_.size();
         const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
         auto records = open(segments_[i]);
-        if (!records.has_value()) return std::unexpected(records.error());
+        if (!records.has_value()) return unexpected(records.error());
         while (records->number() < end) {
             const auto record = records->next();
-            if (!record.has_value()) return std::unexpected(record.error());
+            if (!record.has_value()) return unexpected(record.error());
             if (!record->has_value()) break;
         }
         if (is_last) return end_after_crash(*records);
@@ -43227,7 +43798,7 @@ auto record_log<Files>::check_segments() -> result<void> {
 template <file_system Files>
 auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
     const auto synced = last.find_synced();
-    if (!synced.has_value()) return std::unexpected(synced.error());
+    if (!synced.has_value()) return unexpected(synced.error());
     if (*synced >= last.number() && *synced > covered_)
         return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
     synced_ = written_ = std::max(*synced, covered_);
@@ -43240,14 +43811,14 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
 template <file_system Files>
 auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<void> {
     auto records = open(from);
-    if (!records.has_value()) return std::unexpected(records.error());
+    if (!records.has_value()) return unexpected(records.error());
     const auto size = files_.make(new_segment(), {.kind = 'r', .number = next_, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
+    if (!size.has_value()) return unexpected(size.error());
     segment fresh{.first = next_, .size = *size};
     while (records->number() < end) {
         const std::uint64_t number = records->number();
         const auto record = records->next_whole();
-        if (!record.has_value()) return std::unexpected(record.error());
+        if (!record.has_value()) return unexpected(record.error());
         if (number < fresh.first) continue;
         collect(*record);
         constexpr std::size_t enough = 1024 * 1024;
@@ -43269,7 +43840,7 @@ auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<
 #if defined(COTERIE_WITH_CONSENSUS)
 
 // <coterie/consensus/restore.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 struct backup_summary {
     std::uint64_t index = 0;
@@ -43279,19 +43850,21 @@ struct backup_summary {
 };
 
 template <replicable_machine Machine>
-[[nodiscard]] std::expected<backup_summary, backup_error> check_backup(backup_source source);
+[[nodiscard]] expected<backup_summary, backup_error> check_backup(backup_source source);
 
 template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
-[[nodiscard]] std::expected<backup_summary, backup_error> restore_backup(
-    backup_source source, const raft_identity& identity, Machine& machine, Files& files,
-    const std::string& directory, Sleeper&& wait = {});
+[[nodiscard]] expected<backup_summary, backup_error> restore_backup(backup_source source,
+                                                                    const raft_identity& identity,
+                                                                    Machine& machine, Files& files,
+                                                                    const std::string& directory,
+                                                                    Sleeper&& wait = {});
 
 namespace detail {
 
 class restorer {
 public:
     template <class T>
-    using result = std::expected<T, backup_error>;
+    using result = expected<T, backup_error>;
 
     struct content {
         backup_summary summary;
@@ -43299,16 +43872,16 @@ public:
         std::vector<std::byte> state;
     };
 
-    [[nodiscard]] static std::unexpected<backup_error> refusal(backup_errc code,
-                                                               std::string detail = {}) {
-        return std::unexpected(backup_error{code, std::move(detail)});
+    [[nodiscard]] static unexpected<backup_error> refusal(backup_errc code,
+                                                          std::string detail = {}) {
+        return unexpected(backup_error{code, std::move(detail)});
     }
 
     template <class Machine, class Loaded, class TakeRows>
     static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
         backup_reader in(source);
         const result<backup_head> head = in.read_head();
-        if (!head.has_value()) return std::unexpected(head.error());
+        if (!head.has_value()) return unexpected(head.error());
         if (head->label !=
             (head->has_rows ? backup_label_of<Machine>() : backup_label_of<Loaded>()))
             return refusal(backup_errc::other_machine);
@@ -43323,7 +43896,7 @@ public:
                         writer(state).raw(std::as_bytes(std::span(*piece.value)));
                 return {};
             });
-        if (!end.has_value()) return std::unexpected(end.error());
+        if (!end.has_value()) return unexpected(end.error());
         if (end->index == 0 || end->index > max_index / 2)
             return refusal(backup_errc::damaged, "invalid index");
         if (!head->has_rows && !is_encoding_of<Loaded>(std::span(state).subspan(state_at)))
@@ -43442,28 +44015,30 @@ private:
 }
 
 template <replicable_machine Machine>
-std::expected<backup_summary, backup_error> check_backup(backup_source source) {
+expected<backup_summary, backup_error> check_backup(backup_source source) {
     const auto read = detail::restorer::read<Machine>(
         source, stored_machine<Machine>,
-        [](const std::vector<row_change>&) { return std::expected<void, backup_error>(); });
-    if (!read.has_value()) return std::unexpected(read.error());
+        [](const std::vector<row_change>&) { return expected<void, backup_error>(); });
+    if (!read.has_value()) return unexpected(read.error());
     return read->summary;
 }
 
 template <replicable_machine Machine, file_system Files, sleeper Sleeper>
-std::expected<backup_summary, backup_error> restore_backup(
-    backup_source source, const raft_identity& identity, [[maybe_unused]] Machine& machine,
-    Files& files, const std::string& directory, Sleeper&& wait) {
+expected<backup_summary, backup_error> restore_backup(backup_source source,
+                                                      const raft_identity& identity,
+                                                      [[maybe_unused]] Machine& machine,
+                                                      Files& files, const std::string& directory,
+                                                      Sleeper&& wait) {
     using detail::restorer;
     state_store* store = nullptr;
     if constexpr (stored_machine<Machine>) store = machine.store();
     auto members = restorer::members_of(identity);
-    if (!members.has_value()) return std::unexpected(std::move(members.error()));
+    if (!members.has_value()) return unexpected(std::move(members.error()));
     if (auto empty = restorer::check_empty(store, files, directory); !empty.has_value())
-        return std::unexpected(std::move(empty.error()));
+        return unexpected(std::move(empty.error()));
     const auto give_up = [&](const backup_error& why) {
         if (store != nullptr) restorer::drop_rows(*store);
-        return std::unexpected(why);
+        return unexpected(why);
     };
     auto read =
         restorer::read<Machine>(source, store != nullptr, [&](std::vector<row_change> rows) {
@@ -43481,7 +44056,7 @@ std::expected<backup_summary, backup_error> restore_backup(
 #include <map>
 
 // <coterie/consensus/detail/disk_digest.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class R>
 digest_form disk_state::begin_digest(R& r) {
@@ -43511,7 +44086,7 @@ std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] 
 }
 
 // <coterie/consensus/detail/disk_transfer.hpp>
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class R>
 void disk_state::receive(R& r, const std::string& from, const typename R::message& m,
@@ -43673,7 +44248,7 @@ void disk_state::finish_copy(R& r, std::span<const std::byte> bytes) {
 }
 
 // <coterie/consensus/simulated_state.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 class simulated_state final : public state_store {
 public:
@@ -43808,7 +44383,7 @@ private:
 }
 
 // <coterie/consensus/verify.hpp>
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 enum class verify_errc : std::uint8_t {
 
@@ -43892,7 +44467,7 @@ public:
         begin(now);
     }
 
-    std::optional<std::expected<verification, verify_errc>> result;
+    std::optional<expected<verification, verify_errc>> result;
 
 private:
     struct response {
@@ -43920,7 +44495,7 @@ private:
 
     bool settle(R& r, steady_time now, typename R::output& out) override {
         if (is_told_) return result.has_value() && now < this->wake_at;
-        if (r.stopped_by_) return tell(std::unexpected(verify_errc::node_stopped), now, out);
+        if (r.stopped_by_) return tell(unexpected(verify_errc::node_stopped), now, out);
 
         if (std::exchange(this->is_state_replaced, false)) begin(now);
         if (index_ == 0) return ask(r, now, out);
@@ -43941,9 +44516,8 @@ private:
         const bool has_id = r.raft_.cluster_id() != 0;
         if (now >= give_up_at_) {
             const bool lacks_id = !has_id && !r.raft_.leader().empty();
-            return tell(
-                std::unexpected(lacks_id ? verify_errc::no_cluster_id : verify_errc::no_leader),
-                now, out);
+            return tell(unexpected(lacks_id ? verify_errc::no_cluster_id : verify_errc::no_leader),
+                        now, out);
         }
 
         if (now >= ask_at_ && has_id && !r.raft_.leader().empty()) {
@@ -44001,8 +44575,7 @@ private:
         return found;
     }
 
-    bool tell(std::expected<verification, verify_errc> found, steady_time now,
-              typename R::output& out) {
+    bool tell(expected<verification, verify_errc> found, steady_time now, typename R::output& out) {
         result = std::move(found);
         is_told_ = true;
         this->wake_at = saturating_add(now, this->idle_limit);
@@ -44023,7 +44596,7 @@ private:
 template <class Machine>
 class verify_call : public task_call<verification, verify_errc> {
 public:
-    static std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
+    static expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
         return with_call_error(state.verify_replicas(now, out));
     }
     static std::optional<result> take(auto& hosted, const auto& e) {
@@ -44036,9 +44609,9 @@ public:
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
-    -> std::expected<std::uint64_t, verify_errc> {
-    if (stopped_by_) return std::unexpected(verify_errc::node_stopped);
-    if (tasks_.all.size() >= most_tasks) return std::unexpected(verify_errc::busy);
+    -> expected<std::uint64_t, verify_errc> {
+    if (stopped_by_) return unexpected(verify_errc::node_stopped);
+    if (tasks_.all.size() >= most_tasks) return unexpected(verify_errc::busy);
     tasks_.all.push_back(new detail::verify_task<basic_replicated>(*this, now));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
@@ -44047,12 +44620,12 @@ auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::take_verification(std::uint64_t number)
-    -> std::expected<verification, verify_errc> {
+    -> expected<verification, verify_errc> {
     const bool is_comparison = detail::check_word::is(detail::check_word::request, number);
     auto* const task = static_cast<detail::verify_task<basic_replicated>*>(
         is_comparison ? tasks_.find(number) : nullptr);
     if (task == nullptr || !task->result.has_value())
-        return std::unexpected(verify_errc::unknown_request);
+        return unexpected(verify_errc::unknown_request);
     return *std::exchange(task->result, std::nullopt);
 }
 
@@ -44073,7 +44646,7 @@ void replicated_requests<Hosted, Machine, Event>::verify_replicas(
 #include <variant>
 
 // <coterie/coordination/lease.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct lease_options {
 
@@ -44145,7 +44718,7 @@ private:
 }
 
 // <coterie/coordination/client_options.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct client_options {
 
@@ -44179,7 +44752,7 @@ struct client_options {
 }
 
 // <coterie/coordination/fencing_token.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct fencing_token {
     std::uint64_t value = 0;
@@ -44209,7 +44782,7 @@ private:
 }
 
 // <coterie/coordination/transaction.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct key_value {
     std::string key;
@@ -44296,7 +44869,7 @@ struct coterie::codec<coterie::coordination::key_value> {
         w.varint(k.modified);
         w.varint(k.lease);
     }
-    static std::expected<coterie::coordination::key_value, decode_error> decode(reader& r) {
+    static expected<coterie::coordination::key_value, decode_error> decode(reader& r) {
         coterie::coordination::key_value k;
         k.key = r.value<std::string>();
         k.value = r.value<std::string>();
@@ -44313,7 +44886,7 @@ struct coterie::codec<coterie::coordination::condition> {
         w.string(c.key);
         w.varint(c.modified);
     }
-    static std::expected<coterie::coordination::condition, decode_error> decode(reader& r) {
+    static expected<coterie::coordination::condition, decode_error> decode(reader& r) {
         coterie::coordination::condition c;
         c.key = r.value<std::string>();
         c.modified = r.varint();
@@ -44328,7 +44901,7 @@ struct coterie::codec<coterie::coordination::change> {
         encode_to(w, c.value);
         w.varint(c.lease);
     }
-    static std::expected<coterie::coordination::change, decode_error> decode(reader& r) {
+    static expected<coterie::coordination::change, decode_error> decode(reader& r) {
         coterie::coordination::change c;
         c.key = r.value<std::string>();
         c.value = r.value<std::optional<std::string>>();
@@ -44338,7 +44911,7 @@ struct coterie::codec<coterie::coordination::change> {
 };
 
 // <coterie/coordination/request.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 enum class request_kind : std::uint8_t {
     grant,
@@ -44490,7 +45063,7 @@ struct coterie::codec<coterie::coordination::request> {
             encode_to(w, q.changes.then);
         }
     }
-    static std::expected<request, decode_error> decode(reader& r) {
+    static expected<request, decode_error> decode(reader& r) {
         using coterie::coordination::change;
         using coterie::coordination::condition;
         request q;
@@ -44536,7 +45109,7 @@ struct coterie::codec<coterie::coordination::reply> {
         w.boolean(a.is_whole);
         encode_to(w, a.keys);
     }
-    static std::expected<reply, decode_error> decode(reader& r) {
+    static expected<reply, decode_error> decode(reader& r) {
         reply a;
         const auto error = r.fixed<std::uint8_t>();
         if (error > static_cast<std::uint8_t>(coterie::coordination::store_errc::denied))
@@ -44563,7 +45136,7 @@ struct coterie::codec<coterie::coordination::store_message> {
         else
             encode_to(w, m.asked);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         m.number = r.varint();
         m.is_answer = r.boolean();
@@ -44577,7 +45150,7 @@ struct coterie::codec<coterie::coordination::store_message> {
 #include <deque>
 
 // <coterie/coordination/detail/can_travel.hpp>
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 [[nodiscard]] inline bool can_travel(const store_message& m, const host_traits& host,
                                      std::size_t growth = 0) {
@@ -44594,7 +45167,7 @@ namespace coterie::inline v0::coordination::detail {
 }
 
 // <coterie/coordination/session.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct session_result {
     std::uint64_t owner = 0;
@@ -45184,7 +45757,7 @@ inline void session::finish(std::uint64_t question, const call& c, reply answer,
 }
 
 // <coterie/coordination/client_event.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 enum class client_event_kind : std::uint8_t {
     acquired,
@@ -45314,7 +45887,7 @@ struct task_context {
 }
 
 // <coterie/coordination/detail/held_keys.hpp>
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 [[nodiscard]] inline bool has_created(const reply& found, std::uint64_t created) noexcept {
     if (found.keys.empty()) return false;
@@ -45382,7 +45955,7 @@ private:
 }
 
 // <coterie/coordination/lock.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct lock_options {
 
@@ -45626,7 +46199,7 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
 }
 
 // <coterie/coordination/detail/store_calls.hpp>
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 using coterie::detail::abandoned;
 using coterie::detail::call_effect;
@@ -45634,12 +46207,12 @@ using coterie::detail::call_effect;
 template <call_effect Effect>
 struct store_call : coterie::detail::call_type<client_event, store_errc, Effect> {
     using result = call_result<client_event, store_errc>;
-    using begun = std::expected<std::uint64_t, call_error<store_errc>>;
+    using begun = expected<std::uint64_t, call_error<store_errc>>;
 
     [[nodiscard]] static std::optional<result> take(const auto&  , const client_event& e) {
         const auto fail = [&](call_errc code, store_errc why) {
             const bool is_indeterminate = store_call::writes && why == store_errc::no_answer;
-            return std::unexpected(call_error<store_errc>{code, is_indeterminate, why, e.reason});
+            return unexpected(call_error<store_errc>{code, is_indeterminate, why, e.reason});
         };
         switch (e.what) {
             case client_event_kind::failed: return fail(call_errc::failed, e.error);
@@ -45732,7 +46305,7 @@ private:
 }
 
 // <coterie/coordination/client_calls.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 template <class Front>
 class client_calls : public coterie::detail::call_front<Front> {
@@ -45785,7 +46358,7 @@ protected:
 }
 
 // <coterie/coordination/detail/registration.hpp>
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 class registration_task {
 public:
@@ -45872,7 +46445,7 @@ inline void registration_task::take(const session_result& r, const task_context&
 }
 
 // <coterie/coordination/detail/watch.hpp>
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 class watch_task {
 public:
@@ -45984,7 +46557,7 @@ private:
 }
 
 // <coterie/coordination/detail/worker_times.hpp>
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 struct worker_times {
 
@@ -46057,7 +46630,7 @@ struct worker_times {
 }
 
 // <coterie/coordination/worker_ids.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct worker_options {
     std::string folder = "workers";
@@ -46418,7 +46991,7 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
 }
 
 // <coterie/coordination/client.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 enum class client_errc : std::uint8_t {
 
@@ -46508,8 +47081,8 @@ public:
     void run_on(const host_traits& host) noexcept { session_.run_on(host); }
 
     static void start(steady_time  , output&  ) {}
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out) { settle(now, out); }
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out) {
@@ -46649,8 +47222,8 @@ inline client_status client::status() const {
 }
 
 inline auto client::receive(const std::string&  , const message& m, steady_time now,
-                            output& out) -> std::expected<void, error> {
-    if (!m.is_answer) return std::unexpected(client_errc::not_an_answer);
+                            output& out) -> expected<void, error> {
+    if (!m.is_answer) return unexpected(client_errc::not_an_answer);
     session_.receive(m, now);
     settle(now, out);
     return {};
@@ -46751,7 +47324,7 @@ inline void client::tell_result(entries::iterator at, session_result& r, output&
 }
 
 // <coterie/coordination/configuration.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 class configuration {
 public:
@@ -46794,7 +47367,7 @@ private:
 }
 
 // <coterie/coordination/election.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 [[nodiscard]] inline const key_value* leader_of(const configuration& queue) {
     const key_value* first = nullptr;
@@ -46806,7 +47379,7 @@ namespace coterie::inline v0::coordination {
 }
 
 // <coterie/coordination/keyspace.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct keyspace_limits {
 
@@ -47204,7 +47777,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
         for (const auto& c : k.history_) encode_to(w, c);
     }
 
-    static std::expected<keyspace, decode_error> decode(reader& r) {
+    static expected<keyspace, decode_error> decode(reader& r) {
         using coterie::coordination::key_value;
         keyspace k;
         const auto is_possible = [&k](const key_value& c) {
@@ -47246,7 +47819,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
 };
 
 // <coterie/coordination/server.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 struct server_options {
     keyspace_limits limits{};
@@ -47350,8 +47923,8 @@ public:
     void run_on(const host_traits& host) noexcept { host_ = host; }
 
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
 
@@ -47413,10 +47986,10 @@ inline std::uint64_t server::ask(request q, steady_time now, output& out) {
 }
 
 inline auto server::receive(const std::string& from, const message& m, steady_time now, output& out)
-    -> std::expected<void, error> {
+    -> expected<void, error> {
     if (m.is_answer || m.asked.what == request_kind::expire || from.empty()) {
         ++refused_;
-        return std::unexpected(server_errc::not_a_request);
+        return unexpected(server_errc::not_a_request);
     }
     begin({.from = from, .number = m.number, .asked = m.asked, .until = now}, now, out);
     return {};
@@ -47553,7 +48126,7 @@ inline std::optional<steady_time> server::next_deadline() const {
 #include <map>
 
 // <coterie/core/callback_slot.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class... Arguments>
 class callback_slot {
@@ -47595,7 +48168,7 @@ private:
 }
 
 // <coterie/core/host_timer.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct host_timer {
 
@@ -47608,11 +48181,11 @@ struct host_timer {
 }
 
 // <coterie/core/detail/call_table.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 class host;
 }
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class any_hosted;
 
@@ -47695,7 +48268,7 @@ private:
 }
 
 // <coterie/core/detail/host_observer.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class any_hosted;
 struct host_access;
@@ -47749,7 +48322,7 @@ void observe(host_observer& observer, const any_hosted& p, const Event& e) {
 }
 
 // <coterie/core/group_commit.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 class any_record_log {
 public:
@@ -47763,16 +48336,16 @@ public:
     [[nodiscard]] virtual std::uint64_t next() const = 0;
     [[nodiscard]] virtual std::uint64_t covered() const = 0;
     [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
-    virtual std::expected<std::vector<std::byte>, error> read_snapshot() = 0;
-    virtual std::expected<void, error> replay(
+    virtual expected<std::vector<std::byte>, error> read_snapshot() = 0;
+    virtual expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
-    virtual std::expected<void, error> repair() { return {}; }
-    virtual std::expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
-    virtual std::expected<void, error> write() = 0;
-    virtual std::expected<void, error> sync() = 0;
-    virtual std::expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
-    virtual std::expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
-    virtual std::expected<void, error> finish_snapshot() = 0;
+    virtual expected<void, error> repair() { return {}; }
+    virtual expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
+    virtual expected<void, error> write() = 0;
+    virtual expected<void, error> sync() = 0;
+    virtual expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
+    virtual expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
+    virtual expected<void, error> finish_snapshot() = 0;
 };
 
 template <class Files>
@@ -47783,26 +48356,26 @@ public:
     [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
     [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
     [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
-    std::expected<std::vector<std::byte>, error> read_snapshot() override {
+    expected<std::vector<std::byte>, error> read_snapshot() override {
         return log_.read_snapshot();
     }
-    std::expected<void, error> replay(
+    expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
         return log_.replay(visit);
     }
-    std::expected<void, error> repair() override { return log_.repair(); }
-    std::expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
+    expected<void, error> repair() override { return log_.repair(); }
+    expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
         return log_.append(record);
     }
-    std::expected<void, error> write() override { return log_.write(); }
-    std::expected<void, error> sync() override { return log_.sync(); }
-    std::expected<void, error> begin_snapshot(std::uint64_t covers) override {
+    expected<void, error> write() override { return log_.write(); }
+    expected<void, error> sync() override { return log_.sync(); }
+    expected<void, error> begin_snapshot(std::uint64_t covers) override {
         return log_.begin_snapshot(covers);
     }
-    std::expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
+    expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
         return log_.add_to_snapshot(part);
     }
-    std::expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
+    expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
 
 private:
     record_log<Files> log_;
@@ -47839,9 +48412,9 @@ public:
 
     void begin();
 
-    std::expected<void, error> write();
+    expected<void, error> write();
 
-    std::expected<void, error> sync();
+    expected<void, error> sync();
 
     persist_token finish();
 
@@ -47864,8 +48437,8 @@ private:
         bool is_begun = false;
     };
 
-    std::expected<void, error> write_records();
-    std::expected<void, error> write_part(snapshot& s);
+    expected<void, error> write_records();
+    expected<void, error> write_part(snapshot& s);
 
     any_record_log* log_;
     group waiting_;
@@ -47911,7 +48484,7 @@ inline void group_commit::begin() {
     std::swap(waiting_, under_way_);
 }
 
-inline std::expected<void, record_log_error> group_commit::write_records() {
+inline expected<void, record_log_error> group_commit::write_records() {
     const std::span<const std::byte> all(under_way_.bytes);
     while (appended_ < under_way_.ends.size()) {
         if (collected_ >= most_collected) {
@@ -47926,7 +48499,7 @@ inline std::expected<void, record_log_error> group_commit::write_records() {
             if (auto written = log_->write(); !written.has_value()) return written;
             number = log_->append(all.subspan(begin, size));
         }
-        if (!number.has_value()) return std::unexpected(number.error());
+        if (!number.has_value()) return unexpected(number.error());
         ++appended_;
         COTERIE_ASSERT(*number == under_way_.last - (under_way_.ends.size() - appended_));
         collected_ += size;
@@ -47934,7 +48507,7 @@ inline std::expected<void, record_log_error> group_commit::write_records() {
     return log_->write();
 }
 
-inline std::expected<void, record_log_error> group_commit::write_part(snapshot& s) {
+inline expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     if (!s.is_begun) {
         if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
         s.is_begun = true;
@@ -47950,13 +48523,13 @@ inline std::expected<void, record_log_error> group_commit::write_part(snapshot& 
     return added;
 }
 
-inline std::expected<void, record_log_error> group_commit::write() {
+inline expected<void, record_log_error> group_commit::write() {
     COTERIE_ASSERT(is_under_way_);
     if (auto written = write_records(); !written.has_value()) return written;
-    return snapshot_.has_value() ? write_part(*snapshot_) : std::expected<void, error>();
+    return snapshot_.has_value() ? write_part(*snapshot_) : expected<void, error>();
 }
 
-inline std::expected<void, record_log_error> group_commit::sync() {
+inline expected<void, record_log_error> group_commit::sync() {
     COTERIE_ASSERT(is_under_way_);
     if (!under_way_.ends.empty()) {
         if (auto synced = log_->sync(); !synced.has_value()) return synced;
@@ -47982,7 +48555,7 @@ inline persist_token group_commit::finish() {
 }
 
 // <coterie/core/host_status.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 enum class host_errc : std::uint8_t {
 
@@ -48067,7 +48640,7 @@ inline void host_status::append_to(std::string& out) const {
 }
 
 // <coterie/core/hosted.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 class host;
 
@@ -48182,7 +48755,7 @@ private:
     hosted(host& on, std::string name, P p)
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
-    std::expected<void, host_error> recover();
+    expected<void, host_error> recover();
     void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
@@ -48257,7 +48830,7 @@ private:
 }
 
 // <coterie/core/basic_host.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 class host {
 public:
@@ -48302,7 +48875,7 @@ public:
     }
 
     template <hostable_protocol P>
-    std::expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
+    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
 
     template <hostable_protocol P>
     [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
@@ -48391,11 +48964,10 @@ private:
 
     virtual void set_alarm(std::optional<steady_time> when) = 0;
 
-    virtual std::expected<any_record_log*, host_error> open_log(
-        const std::string& protocol_name) = 0;
+    virtual expected<any_record_log*, host_error> open_log(const std::string& protocol_name) = 0;
 
     virtual void write_group(group_commit& group,
-                             callback<void(const std::expected<void, record_log_error>&)> done) = 0;
+                             callback<void(const expected<void, record_log_error>&)> done) = 0;
 
     virtual void on_storage_failure(const record_log_error& error) = 0;
 
@@ -48425,7 +48997,7 @@ private:
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
     void write(detail::any_hosted& p);
-    void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
+    void finish_store(detail::any_hosted& p, const expected<void, record_log_error>& result);
     void schedule(detail::any_hosted& p);
     void arm();
     [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
@@ -48462,7 +49034,7 @@ private:
 }
 
 // <coterie/core/impl/call_table.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
     const std::uint64_t serial = ++host_->last_call_;
@@ -48610,7 +49182,7 @@ inline void call_table::complete_deferred() {
 }
 
 // <coterie/core/impl/host_failures.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline void host::keep_exception() {
     ++status_.exceptions;
@@ -48659,7 +49231,7 @@ inline void host::halt_in_destructor() {
 }
 
 // <coterie/core/impl/host_protocols.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline host_status host::status() const noexcept {
     host_status all = status_;
@@ -48702,12 +49274,12 @@ inline host_traits host::traits_for(std::string_view protocol_name, group_commit
 }
 
 template <hostable_protocol P>
-std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     assert_own_thread();
     if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
-        return std::unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
+        return unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
     if (find_any(protocol_name) != nullptr)
-        return std::unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
+        return unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
     group_commit* log = nullptr;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
@@ -48715,7 +49287,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (opened.has_value()) {
             log = new group_commit(*opened);
         } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
-            return std::unexpected(opened.error());
+            return unexpected(opened.error());
         }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
@@ -48733,7 +49305,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
             detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
         if (!recovered.has_value()) {
             delete added;
-            return std::unexpected(std::move(recovered.error()));
+            return unexpected(std::move(recovered.error()));
         }
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
@@ -48788,7 +49360,7 @@ inline bool host::is_flushed() const {
 }
 
 // <coterie/core/impl/host_timers.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline host_timer host::set_timer(steady_time when, callback<void()> f) {
     assert_own_thread();
@@ -48882,7 +49454,7 @@ inline void host::arm() {
 }
 
 // <coterie/core/detail/typed_call.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Hosted, class Call, class Done>
 class typed_call final : public any_call {
@@ -48895,7 +49467,7 @@ public:
             return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
         } else {
             auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
-            if (!number.has_value()) return conclude(std::unexpected(std::move(number.error())));
+            if (!number.has_value()) return conclude(unexpected(std::move(number.error())));
             request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
             return request_;
         }
@@ -48927,7 +49499,7 @@ public:
         error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
 
         if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
-        result_.emplace(std::unexpect, std::move(why));
+        result_.emplace(unexpect, std::move(why));
     }
 
     void complete() override {
@@ -48958,7 +49530,7 @@ private:
 }
 
 // <coterie/core/impl/hosted_calls.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
 template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
@@ -49079,7 +49651,7 @@ inline void detail::any_hosted::tear() {
 }
 
 // <coterie/core/impl/hosted_messages.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
                           const decode_limits& limits) {
@@ -49130,7 +49702,7 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
         return;
     }
 
-    std::optional<std::expected<message, decode_error>> m;
+    std::optional<expected<message, decode_error>> m;
     if (r.ok()) host_->run_guarded([&] { m.emplace(codec_type::decode(r, version)); });
     if (!m.has_value() || !m->has_value() || !r.finish()) {
         ++host_->status_.undecodable;
@@ -49210,7 +49782,7 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
 }
 
 // <coterie/core/impl/hosted_output.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 namespace detail {
 
@@ -49300,19 +49872,19 @@ void hosted<P>::tell(const event& e) {
 }
 
 // <coterie/core/impl/hosted_records.hpp>
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-std::expected<void, host_error> hosted<P>::recover() {
+expected<void, host_error> hosted<P>::recover() {
     if (log_ == nullptr) return {};
     any_record_log& log = log_->log();
     const auto refuse = [](std::string what, const auto& error) {
         error.append_to(what += ": ");
-        return std::unexpected(host_error{host_errc::bad_record, std::move(what)});
+        return unexpected(host_error{host_errc::bad_record, std::move(what)});
     };
     if (log.covered() > 0) {
         const auto bytes = log.read_snapshot();
-        if (!bytes.has_value()) return std::unexpected(storage_error(bytes.error()));
+        if (!bytes.has_value()) return unexpected(storage_error(bytes.error()));
         reader r(*bytes, detail::own_limits);
         const auto found = decode_version<typename P::snapshot>(r);
         if (!found.has_value()) return refuse("snapshot", found.error());
@@ -49324,7 +49896,7 @@ std::expected<void, host_error> hosted<P>::recover() {
             auto why = detail::failure_of("restore", [&]() -> decltype(auto) {
                 return protocol_.restore(log.covered(), *found);
             });
-            if (why) return std::unexpected(host_error{host_errc::bad_record, *std::move(why)});
+            if (why) return unexpected(host_error{host_errc::bad_record, *std::move(why)});
         }
     }
     std::optional<host_error> bad;
@@ -49341,15 +49913,15 @@ std::expected<void, host_error> hosted<P>::recover() {
         if (why) bad = {host_errc::bad_record, "record " + std::to_string(number) + ": " + *why};
         return !why;
     });
-    if (bad.has_value()) return std::unexpected(*std::move(bad));
-    if (!read.has_value()) return std::unexpected(storage_error(read.error()));
+    if (bad.has_value()) return unexpected(*std::move(bad));
+    if (!read.has_value()) return unexpected(storage_error(read.error()));
     if constexpr (requires { protocol_.storage_problem(); }) {
         if (std::string why = protocol_.storage_problem(); !why.empty())
-            return std::unexpected(host_error{host_errc::storage, std::move(why)});
+            return unexpected(host_error{host_errc::storage, std::move(why)});
     }
 
     if (const auto repaired = log.repair(); !repaired.has_value())
-        return std::unexpected(storage_error(repaired.error()));
+        return unexpected(storage_error(repaired.error()));
     durable_ = log.next() - 1;
     return {};
 }
@@ -49390,7 +49962,7 @@ inline void host::write(detail::any_hosted& p) {
 }
 
 inline void host::finish_store(detail::any_hosted& p,
-                               const std::expected<void, record_log_error>& result) {
+                               const expected<void, record_log_error>& result) {
     if (has_log() && (p.problem_.has_value() || !result.has_value()))
         observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
@@ -49415,7 +49987,7 @@ inline void host::finish_store(detail::any_hosted& p,
 #if defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/coordination/replicated_server.hpp>
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 using replicated_keys = consensus::replicated<keyspace>;
 
@@ -49424,7 +49996,7 @@ struct replicated_server {
     hosted<replicated_keys>* keys;
 };
 
-std::expected<replicated_server, host_error> add_replicated_server(
+expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options = {}, consensus::replicated_options log = {},
     callback<void(const server_event&)> on_answer = {});
@@ -49482,7 +50054,7 @@ inline void pass_back(const replicated_keys::event& e, const std::string& own, s
 
 }
 
-inline std::expected<replicated_server, host_error> add_replicated_server(
+inline expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options, consensus::replicated_options log,
     callback<void(const server_event&)> on_answer) {
@@ -49490,9 +50062,9 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     log.tells_applied = true;
     const auto keys =
         node.add(name + "-keys", replicated_keys(identity, log, keyspace(options.limits)));
-    if (!keys.has_value()) return std::unexpected(keys.error());
+    if (!keys.has_value()) return unexpected(keys.error());
     const auto clients = node.add(name, server((*keys)->protocol().machine(), options));
-    if (!clients.has_value()) return std::unexpected(clients.error());
+    if (!clients.has_value()) return unexpected(clients.error());
     const replicated_server both{*clients, *keys};
     both.clients->on_event(
         [both, on_answer = std::move(on_answer), own = options.limits,
@@ -49520,7 +50092,7 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
 #include <set>
 
 // <coterie/core/detail/paxos.hpp>
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct ballot {
     std::uint64_t round = 0;
@@ -49602,7 +50174,7 @@ private:
 #include <variant>
 
 // <coterie/membership/roster.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct roster_member {
     std::string name;
@@ -49640,7 +50212,7 @@ struct roster {
 }
 
 // <coterie/membership/detail/message_body.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 class message_body {
 public:
@@ -49689,7 +50261,7 @@ private:
 }
 
 // <coterie/membership/member_state.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class member_state : std::uint8_t {
     alive,
@@ -49713,7 +50285,7 @@ enum class member_state : std::uint8_t {
 }
 
 // <coterie/membership/swim_message.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class swim_kind : std::uint8_t {
     ping,
@@ -49973,7 +50545,7 @@ struct coterie::codec<coterie::membership::swim_message> {
         w.varint(m.sequence());
         w.bytes(m.news());
     }
-    static std::expected<swim_message, decode_error> decode(reader& r) {
+    static expected<swim_message, decode_error> decode(reader& r) {
         const auto tag = r.fixed<std::uint8_t>();
         const auto kind = static_cast<membership::swim_kind>(tag >> 1);
         if (kind > membership::swim_kind::state_answer) return r.fail(decode_errc::invalid_value);
@@ -49981,19 +50553,19 @@ struct coterie::codec<coterie::membership::swim_message> {
         const std::uint64_t sequence = r.varint();
         if (sequence > 0xFFFF'FFFF) return r.fail(decode_errc::out_of_range);
         const auto news = r.bytes();
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         reader inner(news, r.limits());
         while (inner.ok() && inner.remaining() > 0) (void)membership::swim_news::decode(inner);
         if (!inner.ok()) return r.fail(inner.error().code);
         if (news.size() > membership::detail::message_body::room && !r.count_memory(news.size(), 1))
-            return std::unexpected(r.error());
+            return unexpected(r.error());
         return swim_message(kind, process, static_cast<std::uint32_t>(sequence), news,
                             (tag & 1) != 0);
     }
 };
 
 // <coterie/membership/detail/resolver_message.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 using coterie::detail::ballot;
 
@@ -50065,7 +50637,7 @@ struct coterie::versioned_codec<coterie::membership::detail::resolver_message> {
         if (const auto* const body = std::get_if<roster_message>(&m.body))
             codec<roster_message>::encode(w, *body);
     }
-    static std::expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+    static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
         if (version == 1) return r.result(message{r.value<membership::swim_message>()});
         auto body = r.value<roster_message>();
         if (body.kind > membership::detail::roster_kind::chosen)
@@ -50082,7 +50654,7 @@ struct coterie::versioned_codec<coterie::membership::detail::resolver_message> {
 #include <functional>
 
 // <coterie/membership/cluster_view.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class member_status : std::uint8_t {
     joining,
@@ -50176,7 +50748,7 @@ struct cluster_view {
 }
 
 // <coterie/membership/split_brain.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class decision : std::uint8_t {
     nothing,
@@ -50439,7 +51011,7 @@ constexpr bool survives(const Strategy& strategy, const cluster_view& view,
 }
 
 // <coterie/membership/detail/side_rule.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 using name_set = std::set<std::string, std::less<>>;
 
@@ -50508,7 +51080,7 @@ private:
 }
 
 // <coterie/membership/member_list.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 namespace detail {
 
@@ -50827,7 +51399,7 @@ private:
 }
 
 // <coterie/membership/swim_event.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class swim_event_kind : std::uint8_t {
     joined,
@@ -50931,7 +51503,7 @@ struct swim_status {
 }
 
 // <coterie/membership/resolver_event.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class resolver_event_kind : std::uint8_t {
     activated,
@@ -51016,7 +51588,7 @@ struct resolver_status {
 }
 
 // <coterie/membership/stable_after.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct stability_limits {
 
@@ -51090,7 +51662,7 @@ private:
 }
 
 // <coterie/membership/swim_options.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class probe_order : std::uint8_t {
     round_robin,
@@ -51210,7 +51782,7 @@ struct swim_options {
 }
 
 // <coterie/membership/resolver_options.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct resolver_options {
 
@@ -51236,7 +51808,7 @@ struct resolver_options {
 }
 
 // <coterie/membership/detail/broadcast_queue.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 struct queued_broadcast {
     std::string member;
@@ -51317,7 +51889,7 @@ private:
 }
 
 // <coterie/membership/detail/news_filter.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 class news_filter {
 public:
@@ -51365,7 +51937,7 @@ private:
 }
 
 // <coterie/membership/detail/rumor_queue.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 class rumor_queue {
 public:
@@ -51488,7 +52060,7 @@ private:
 }
 
 // <coterie/membership/detail/deadline_heap.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 class deadline_heap {
 public:
@@ -51562,7 +52134,7 @@ private:
 }
 
 // <coterie/membership/swim_timing.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 [[nodiscard]] constexpr std::size_t retransmit_limit(std::size_t multiplier,
                                                      std::size_t members) noexcept {
@@ -51604,7 +52176,7 @@ namespace coterie::inline v0::membership {
 }
 
 // <coterie/membership/detail/suspicion_table.hpp>
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 struct suspicion_terms {
     std::size_t expected = 0;
@@ -51677,7 +52249,7 @@ private:
 }
 
 // <coterie/membership/local_health.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 class local_health {
 public:
@@ -51704,7 +52276,7 @@ private:
 }
 
 // <coterie/membership/swim_mistake.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") swim_mistake : std::uint8_t {
     equal_incarnation_revives, suspicion_not_refuted, refuted_with_equal, others_refute,
@@ -51722,7 +52294,7 @@ struct no_mistakes {
 }
 
 // <coterie/membership/basic_swim.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct broken_link {
     std::string from;
@@ -51758,17 +52330,17 @@ public:
                (!rumors_.has(self) || rows_.up().empty());
     }
 
-    std::expected<void, error> remove(std::string_view name, steady_time now, output& out);
+    expected<void, error> remove(std::string_view name, steady_time now, output& out);
 
-    std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
+    expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
 
-    std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
 
     void run_on(const host_traits& host);
 
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
 
@@ -51958,7 +52530,7 @@ private:
 }
 
 // <coterie/membership/impl/announcements.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
@@ -52027,7 +52599,7 @@ void basic_swim<M>::pass_gossip_times(steady_time t) {
 }
 
 // <coterie/membership/impl/gossip.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 void basic_swim<M>::encode_belief(writer& w, row_id id, bool with_profile) const {
@@ -52170,7 +52742,7 @@ void basic_swim<M>::exchange_state(steady_time t, output& out) {
 }
 
 // <coterie/membership/impl/lifecycle.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
@@ -52284,24 +52856,24 @@ void basic_swim<M>::leave(steady_time now, output& out) {
 }
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
-                                                           output&  ) {
+expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
+                                                      output&  ) {
     const steady_time t = notice_pause(now);
     if (metadata.size() > options_.max_metadata ||
         !can_send(identity_.address.size() + metadata.size()))
-        return std::unexpected(swim_errc::too_large);
+        return unexpected(swim_errc::too_large);
     identity_.metadata = std::move(metadata);
     announce(t);
     return {};
 }
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
-                                                        output&  ) {
+expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
+                                                   output&  ) {
     const steady_time t = notice_pause(now);
     if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
-        return std::unexpected(swim_errc::too_large);
-    if (broadcasts_.is_full()) return std::unexpected(swim_errc::busy);
+        return unexpected(swim_errc::too_large);
+    if (broadcasts_.is_full()) return unexpected(swim_errc::busy);
     ++broadcast_number_;
     (void)broadcasts_.is_news(process_, broadcast_number_, t);
     spread_broadcast({.member = identity_.name,
@@ -52404,7 +52976,7 @@ void basic_swim<M>::tick(steady_time now, output& out) {
 }
 
 // <coterie/membership/impl/probes.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 void basic_swim<M>::begin_round(steady_time t, output& out) {
@@ -52687,14 +53259,14 @@ bool basic_swim<M>::forget_somebody() {
 }
 
 // <coterie/membership/impl/removal.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_time now,
-                                                     output& out) {
+expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_time now,
+                                                output& out) {
     const steady_time t = notice_pause(now);
     const std::optional<row_id> id = rows_.id_of(name);
-    if (!id.has_value()) return std::unexpected(swim_errc::unknown_member);
+    if (!id.has_value()) return unexpected(swim_errc::unknown_member);
     believe_removed(*id, t, out);
     return {};
 }
@@ -52742,7 +53314,7 @@ void basic_swim<M>::forget_surplus_removal(steady_time t) {
 }
 
 // <coterie/membership/impl/suspicion.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
@@ -52789,11 +53361,11 @@ void basic_swim<M>::judge_suspects(steady_time t, output& out) {
 }
 
 // <coterie/membership/impl/updates.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
-                                                      steady_time now, output& out) {
+expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
+                                                 steady_time now, output& out) {
     const steady_time t = notice_pause(now);
 
     const bool is_calm = is_everybody_alive() && doubts_.empty();
@@ -52811,11 +53383,11 @@ std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, c
         const bool is_known = target.has_value() && *target != self;
         if (!is_known || !is_member) {
             ++counts_.refused_unknown_member;
-            return std::unexpected(swim_errc::unknown_member);
+            return unexpected(swim_errc::unknown_member);
         }
         if (requests_.size() >= most_requests) {
             ++counts_.refused_busy;
-            return std::unexpected(swim_errc::busy);
+            return unexpected(swim_errc::busy);
         }
     }
     const bool is_state =
@@ -53081,14 +53653,14 @@ void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarna
 }
 
 // <coterie/membership/swim.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 using swim = basic_swim<>;
 
 }
 
 // <coterie/membership/basic_split_brain_resolver.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 class split_brain_resolver {
 public:
@@ -53127,14 +53699,14 @@ public:
     void grant_lease(const lease_request& request, steady_time now, output& out);
 
     void join(const std::string& peer, steady_time now, output& out);
-    std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
-    std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
+    expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
     void run_on(const host_traits& host) { swim_.run_on(host); }
     static constexpr bool gossips_addresses = true;
 
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void met(const std::string& peer, steady_time now, output& out);
@@ -53230,7 +53802,7 @@ private:
 #if defined(COTERIE_WITH_MEMBERSHIP)
 
 // <coterie/membership/failure_detector.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class D>
 concept failure_detector =
@@ -53244,7 +53816,7 @@ concept failure_detector =
 }
 
 // <coterie/membership/heartbeat_detector.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 class heartbeat_detector {
 public:
@@ -53279,7 +53851,7 @@ private:
 }
 
 // <coterie/membership/pause_detector.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct pause_detector_options {
     std::chrono::nanoseconds tick_interval = std::chrono::milliseconds(100);
@@ -53348,7 +53920,7 @@ constexpr bool pause_detector::tick(steady_time now) noexcept {
 #include <cmath>
 
 // <coterie/membership/interval_window.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 class interval_window {
 public:
@@ -53422,7 +53994,7 @@ inline double interval_window::deviation() const noexcept {
 }
 
 // <coterie/membership/phi.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct location_scale {
     double location = 0;
@@ -53593,7 +54165,7 @@ constexpr std::int64_t elapsed_at(double x, const location_scale& where) noexcep
 }
 
 // <coterie/membership/phi_accrual.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 struct phi_accrual_options {
     double threshold = 8;
@@ -53714,7 +54286,7 @@ double phi_accrual<Distribution>::phi(steady_time now) const noexcept {
 }
 
 // <coterie/membership/heartbeat_monitor.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class Node>
 struct suspicion_change {
@@ -53913,7 +54485,7 @@ const Detector* heartbeat_monitor<Node, Detector>::find(const Node& node) const 
 #if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/membership/impl/resolver_calls.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 inline resolver_status split_brain_resolver::status() const noexcept {
     const auto down = static_cast<std::uint64_t>(
@@ -53935,9 +54507,9 @@ inline void split_brain_resolver::start(steady_time now, output& out) {
     finish_call(now, out);
 }
 
-inline std::expected<void, swim_errc> split_brain_resolver::receive(const std::string& from,
-                                                                    const message& m,
-                                                                    steady_time now, output& out) {
+inline expected<void, swim_errc> split_brain_resolver::receive(const std::string& from,
+                                                               const message& m, steady_time now,
+                                                               output& out) {
     stop_if_late(now, out);
     if (const auto* const body = std::get_if<swim_message>(&m.body)) {
         const auto result = swim_.receive(from, *body, now, swim_out_);
@@ -53973,17 +54545,15 @@ inline void split_brain_resolver::join(const std::string& peer, steady_time now,
     finish_call(now, out);
 }
 
-inline std::expected<void, swim_errc> split_brain_resolver::set_metadata(std::string metadata,
-                                                                         steady_time now,
-                                                                         output& out) {
+inline expected<void, swim_errc> split_brain_resolver::set_metadata(std::string metadata,
+                                                                    steady_time now, output& out) {
     const auto result = swim_.set_metadata(std::move(metadata), now, swim_out_);
     finish_call(now, out);
     return result;
 }
 
-inline std::expected<void, swim_errc> split_brain_resolver::broadcast(std::string_view payload,
-                                                                      steady_time now,
-                                                                      output& out) {
+inline expected<void, swim_errc> split_brain_resolver::broadcast(std::string_view payload,
+                                                                 steady_time now, output& out) {
     const auto result = swim_.broadcast(payload, now, swim_out_);
     finish_call(now, out);
     return result;
@@ -54083,7 +54653,7 @@ inline void split_brain_resolver::finish_call(steady_time now, output& out) {
 }
 
 // <coterie/membership/impl/roll_calls.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 inline detail::name_set split_brain_resolver::candidates() const {
     detail::name_set names;
@@ -54187,7 +54757,7 @@ inline bool split_brain_resolver::holds_lease(steady_time now) const noexcept {
 }
 
 // <coterie/membership/impl/roster_agreement.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 inline bool split_brain_resolver::is_quorum(const detail::name_set& side, steady_time now) {
     if (!has_roster()) return now >= may_found_at_ && side.size() >= founders_;
@@ -54261,7 +54831,7 @@ inline void split_brain_resolver::count_vote(const std::string& from, const rost
 }
 
 // <coterie/membership/impl/roster_changes.hpp>
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 inline std::optional<member> split_brain_resolver::find_process(const roster_member& m) const {
     const std::optional<member> known = members().find(m.name);
@@ -54388,7 +54958,7 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
 #if defined(COTERIE_WITH_PLACEMENT) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/placement/token.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 namespace detail {
 
@@ -54476,7 +55046,7 @@ private:
 }
 
 // <coterie/placement/node.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 struct node {
 
@@ -54526,23 +55096,23 @@ constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) 
     return stable_hash(name.data(), name.size(), seed);
 }
 
-inline std::expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
-    if (nodes.empty()) return std::unexpected(placement_errc::no_nodes);
+inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
+    if (nodes.empty()) return unexpected(placement_errc::no_nodes);
     if (nodes.size() > std::numeric_limits<node_index>::max())
-        return std::unexpected(placement_errc::too_large);
+        return unexpected(placement_errc::too_large);
     std::ranges::sort(nodes, {}, &node::name);
-    if (nodes.front().name.empty()) return std::unexpected(placement_errc::invalid_name);
+    if (nodes.front().name.empty()) return unexpected(placement_errc::invalid_name);
     if (std::ranges::adjacent_find(nodes, {}, &node::name) != nodes.end())
-        return std::unexpected(placement_errc::duplicate_name);
+        return unexpected(placement_errc::duplicate_name);
     double least = nodes.front().weight, most = least;
     for (const node& n : nodes) {
 
         if (!(n.weight >= 1e-100 && n.weight <= 1e100))
-            return std::unexpected(placement_errc::invalid_weight);
+            return unexpected(placement_errc::invalid_weight);
         least = std::min(least, n.weight);
         most = std::max(most, n.weight);
     }
-    if (!(most <= 1e6 * least)) return std::unexpected(placement_errc::invalid_weight);
+    if (!(most <= 1e6 * least)) return unexpected(placement_errc::invalid_weight);
     return nodes;
 }
 
@@ -54551,7 +55121,7 @@ inline std::expected<std::vector<node>, placement_errc> sorted(std::vector<node>
 }
 
 // <coterie/placement/detail/spread.hpp>
-namespace coterie::inline v0::placement::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
 struct topology {
     std::vector<std::uint32_t> zone_of, rack_of;
@@ -54653,7 +55223,7 @@ private:
 }
 
 // <coterie/placement/detail/next_nodes.hpp>
-namespace coterie::inline v0::placement::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
 class latest {
 public:
@@ -54752,7 +55322,7 @@ private:
 }
 
 // <coterie/placement/hash_ring.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 struct ring_options {
 
@@ -54774,8 +55344,8 @@ struct moved_range;
 class hash_ring {
 public:
 
-    [[nodiscard]] static std::expected<hash_ring, placement_errc> make(std::vector<node> nodes,
-                                                                       ring_options options = {});
+    [[nodiscard]] static expected<hash_ring, placement_errc> make(std::vector<node> nodes,
+                                                                  ring_options options = {});
 
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
 
@@ -54852,15 +55422,15 @@ private:
     ring_options options_;
 };
 
-inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
-                                                                ring_options options) {
-    if (options.find_bad() != nullptr) return std::unexpected(placement_errc::invalid_option);
+inline expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
+                                                           ring_options options) {
+    if (options.find_bad() != nullptr) return unexpected(placement_errc::invalid_option);
     auto sorted = detail::sorted(std::move(nodes));
-    if (!sorted.has_value()) return std::unexpected(sorted.error());
+    if (!sorted.has_value()) return unexpected(sorted.error());
     double count = 0;
     for (const node& n : *sorted) count += coterie::detail::unfused(n.weight * options.points) + 1;
     if (!(count < std::numeric_limits<std::int32_t>::max()))
-        return std::unexpected(placement_errc::too_large);
+        return unexpected(placement_errc::too_large);
     hash_ring ring;
     ring.options_ = options;
     ring.nodes_ = *std::move(sorted);
@@ -54930,7 +55500,7 @@ inline std::vector<node_index> hash_ring::preference_list(hash_token hash,
 #if defined(COTERIE_WITH_PLACEMENT)
 
 // <coterie/placement/bounded_loads.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 class bounded_loads {
 public:
@@ -54983,7 +55553,7 @@ private:
 }
 
 // <coterie/placement/jump_hash.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 [[nodiscard]] constexpr std::uint32_t jump_hash(std::uint64_t hash,
                                                 std::uint32_t buckets) noexcept {
@@ -55009,7 +55579,7 @@ template <placement_key Key>
 }
 
 // <coterie/placement/detail/md5.hpp>
-namespace coterie::inline v0::placement::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
 struct md5_algorithm {
     using state = std::array<std::uint32_t, 4>;
@@ -55053,7 +55623,7 @@ constexpr md5_algorithm::state md5(std::string_view message) noexcept {
 }
 
 // <coterie/placement/ketama.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 struct ketama_server {
 
@@ -55069,8 +55639,7 @@ struct ketama_server {
 class ketama {
 public:
 
-    [[nodiscard]] static std::expected<ketama, placement_errc> make(
-        std::vector<ketama_server> servers);
+    [[nodiscard]] static expected<ketama, placement_errc> make(std::vector<ketama_server> servers);
 
     [[nodiscard]] const std::vector<ketama_server>& servers() const noexcept { return servers_; }
 
@@ -55117,19 +55686,19 @@ inline std::uint32_t ketama_digests(std::uint32_t weight, std::uint64_t total_we
 
 }
 
-inline std::expected<ketama, placement_errc> ketama::make(std::vector<ketama_server> servers) {
-    if (servers.empty()) return std::unexpected(placement_errc::no_nodes);
-    if (servers.size() > 65'536) return std::unexpected(placement_errc::too_large);
+inline expected<ketama, placement_errc> ketama::make(std::vector<ketama_server> servers) {
+    if (servers.empty()) return unexpected(placement_errc::no_nodes);
+    if (servers.size() > 65'536) return unexpected(placement_errc::too_large);
     std::vector<std::string> labels;
     std::uint64_t total_weight = 0;
     for (const ketama_server& server : servers) {
-        if (server.host.empty()) return std::unexpected(placement_errc::invalid_name);
+        if (server.host.empty()) return unexpected(placement_errc::invalid_name);
         labels.push_back(detail::ketama_label(server));
         total_weight += detail::ketama_weight(server);
     }
     std::ranges::sort(labels);
     if (std::ranges::adjacent_find(labels) != labels.end())
-        return std::unexpected(placement_errc::duplicate_name);
+        return unexpected(placement_errc::duplicate_name);
 
     std::vector<point> points;
     for (std::uint32_t index = 0; index < servers.size(); ++index) {
@@ -55148,14 +55717,14 @@ inline std::expected<ketama, placement_errc> ketama::make(std::vector<ketama_ser
 }
 
 // <coterie/placement/maglev.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 class maglev {
 public:
 
-    [[nodiscard]] static std::expected<maglev, placement_errc> make(std::vector<node> nodes,
-                                                                    std::uint32_t entries = 65'537,
-                                                                    std::uint64_t seed = 0);
+    [[nodiscard]] static expected<maglev, placement_errc> make(std::vector<node> nodes,
+                                                               std::uint32_t entries = 65'537,
+                                                               std::uint64_t seed = 0);
 
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
 
@@ -55189,13 +55758,12 @@ constexpr bool is_prime(std::uint64_t n) noexcept {
 
 }
 
-inline std::expected<maglev, placement_errc> maglev::make(std::vector<node> nodes,
-                                                          std::uint32_t entries,
-                                                          std::uint64_t seed) {
+inline expected<maglev, placement_errc> maglev::make(std::vector<node> nodes, std::uint32_t entries,
+                                                     std::uint64_t seed) {
     auto sorted = detail::sorted(std::move(nodes));
-    if (!sorted.has_value()) return std::unexpected(sorted.error());
+    if (!sorted.has_value()) return unexpected(sorted.error());
     if (sorted->size() > entries || entries >= std::uint32_t{1} << 31)
-        return std::unexpected(placement_errc::too_large);
+        return unexpected(placement_errc::too_large);
     while (!detail::is_prime(entries)) ++entries;
     maglev made(*std::move(sorted));
     made.fill(entries, seed);
@@ -55243,7 +55811,7 @@ inline void maglev::fill(std::uint32_t entries, std::uint64_t seed) {
 }
 
 // <coterie/placement/moved.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 struct moved_range {
     std::uint64_t first = 0;
@@ -55322,7 +55890,7 @@ inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to
 }
 
 // <coterie/placement/redis_slot.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 inline constexpr std::uint16_t redis_slot_count = 16'384;
 
@@ -55359,7 +55927,7 @@ constexpr std::uint16_t redis_slot(std::string_view key) noexcept {
 }
 
 // <coterie/placement/rendezvous.hpp>
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 static_assert(coterie::detail::is_arithmetic_exact<>,
               "with -ffast-math some keys would have another node than on other machines: compile "
@@ -55368,10 +55936,10 @@ static_assert(coterie::detail::is_arithmetic_exact<>,
 class rendezvous {
 public:
 
-    [[nodiscard]] static std::expected<rendezvous, placement_errc> make(std::vector<node> nodes,
-                                                                        std::uint64_t seed = 0) {
+    [[nodiscard]] static expected<rendezvous, placement_errc> make(std::vector<node> nodes,
+                                                                   std::uint64_t seed = 0) {
         auto sorted = detail::sorted(std::move(nodes));
-        if (!sorted.has_value()) return std::unexpected(sorted.error());
+        if (!sorted.has_value()) return unexpected(sorted.error());
         rendezvous made(*std::move(sorted));
         for (const node& n : made.nodes_)
             made.hashes_.push_back(detail::hash_of_name(n.name, seed));
@@ -55437,7 +56005,7 @@ private:
 #include <memory>
 
 // <coterie/replication/clock.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 class any_wall_clock {
 public:
@@ -55465,7 +56033,7 @@ using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 }
 
 // <coterie/replication/detail/leaderless/clock_votes.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 using clock_offset = std::chrono::milliseconds;
 
@@ -55544,7 +56112,7 @@ private:
 }
 
 // <coterie/replication/ring_view.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 class ring_view {
 public:
@@ -55602,7 +56170,7 @@ private:
 }
 
 // <coterie/replication/item_position.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <std::size_t IdSize = 32>
 struct reconciled_item {
@@ -55683,7 +56251,7 @@ namespace detail {
 }
 
 // <coterie/replication/reconcile_message.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct reconcile_message {
     bool is_answer = false;
@@ -55817,7 +56385,7 @@ struct coterie::codec<coterie::replication::reconcile_message> {
         }
         w.bytes(m.records);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m{.is_answer = r.boolean(), .number = r.fixed<std::uint64_t>()};
         if (m.is_answer) {
             m.done = r.varint();
@@ -55827,14 +56395,14 @@ struct coterie::codec<coterie::replication::reconcile_message> {
             m.last = r.fixed<std::uint64_t>();
         }
         const auto records = r.bytes();
-        if (!r.count_memory(records.size(), 1)) return std::unexpected(r.error());
+        if (!r.count_memory(records.size(), 1)) return unexpected(r.error());
         m.records.assign(records.begin(), records.end());
         return r.result(std::move(m));
     }
 };
 
 // <coterie/replication/value.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct write_stamp {
     causality::hybrid_timestamp time;
@@ -55899,7 +56467,7 @@ template <replicated_value V>
 }
 
 // <coterie/replication/store_message.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct wanted_answers {
     bool applied = false;
@@ -56136,7 +56704,7 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
         }
     }
 
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         using namespace replication;
         message m;
         m.request = r.varint();
@@ -56217,13 +56785,13 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     static void encode(writer& w, const message& m, std::uint8_t  ) {
         codec<message>::encode(w, m);
     }
-    static std::expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
+    static expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
         return codec<message>::decode(r);
     }
 };
 
 // <coterie/replication/detail/leaderless/cluster_clock.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class cluster_clock {
     using milliseconds = std::chrono::milliseconds;
@@ -56487,7 +57055,7 @@ inline auto cluster_clock::before(milliseconds age, steady_time now) -> timestam
 }
 
 // <coterie/replication/detail/leaderless/payload.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
                                            .max_elements = ~std::size_t{0},
@@ -56529,19 +57097,19 @@ template <encodable Key, encodable T>
 }
 
 template <encodable Key, encodable T>
-[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
-                                                         const decode_limits& limits,
-                                                         std::vector<std::byte>& scratch) {
+[[nodiscard]] expected<void, decode_errc> read_back(const Key& key, const T& x,
+                                                    const decode_limits& limits,
+                                                    std::vector<std::byte>& scratch) {
     encode_payload(key, x, scratch);
     const auto decoded = decode<std::pair<Key, T>>(scratch, limits);
-    if (!decoded.has_value()) return std::unexpected(decoded.error().code);
+    if (!decoded.has_value()) return unexpected(decoded.error().code);
     return {};
 }
 
 }
 
 // <coterie/replication/detail/leaderless/message_parts.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class part_transfers {
 public:
@@ -56646,7 +57214,7 @@ private:
 }
 
 // <coterie/replication/latency_quantile.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 class latency_quantile {
 public:
@@ -56682,7 +57250,7 @@ private:
 }
 
 // <coterie/replication/replication_mistake.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") replication_mistake : std::uint8_t {
     answer_counts_twice, fallback_is_primary, strict_counts_fallbacks, primaries_ignored,
@@ -56701,7 +57269,7 @@ struct no_mistakes {
 }
 
 // <coterie/replication/requirement.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 class requirement {
 public:
@@ -56780,7 +57348,7 @@ private:
 }
 
 // <coterie/replication/detail/leaderless/key_hash.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 #if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
 inline constexpr bool has_std_hash_of_releases = true;
@@ -56828,7 +57396,7 @@ template <class Key>
 }
 
 // <coterie/replication/store_operation.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Value>
 struct stored {
@@ -56870,14 +57438,14 @@ template <class S, class Key, class Value>
 concept key_value_store =
     requires(S& s, std::uint64_t token, const Key& key, const Key* after, stored<Value>& into,
              bool (&visit)(std::uint64_t, const Key&, const Value&)) {
-        { s.get(token, key, into) } -> std::same_as<std::expected<bool, store_errc>>;
-        { s.put(token, key, into) } -> std::same_as<std::expected<void, store_errc>>;
-        { s.erase(token, key) } -> std::same_as<std::expected<void, store_errc>>;
-        { s.set_mark(token) } -> std::same_as<std::expected<void, store_errc>>;
+        { s.get(token, key, into) } -> std::same_as<expected<bool, store_errc>>;
+        { s.put(token, key, into) } -> std::same_as<expected<void, store_errc>>;
+        { s.erase(token, key) } -> std::same_as<expected<void, store_errc>>;
+        { s.set_mark(token) } -> std::same_as<expected<void, store_errc>>;
         { s.mark() } -> std::same_as<std::uint64_t>;
-        { s.commit() } -> std::same_as<std::expected<void, store_errc>>;
-        { s.scan(token, token, after, visit) } -> std::same_as<std::expected<void, store_errc>>;
-        { s.sync() } -> std::same_as<std::expected<void, store_errc>>;
+        { s.commit() } -> std::same_as<expected<void, store_errc>>;
+        { s.scan(token, token, after, visit) } -> std::same_as<expected<void, store_errc>>;
+        { s.sync() } -> std::same_as<expected<void, store_errc>>;
     };
 
 enum class store_action : std::uint8_t {
@@ -56928,7 +57496,7 @@ struct store_operation {
 template <class Key, replicated_value Value>
 struct store_result {
 
-    std::expected<void, store_errc> outcome{};
+    expected<void, store_errc> outcome{};
 
     Value value{};
 
@@ -56980,11 +57548,11 @@ bool can_travel(const Value& value, const store_operation<Key, Value>& o,
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
-                                       const hash_key& secret, store_result<Key, Value>& result) {
+expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
+                                  const hash_key& secret, store_result<Key, Value>& result) {
     stored<Value> now;
     const auto found = store.get(o.token, o.key, now);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     result.before = result.after = fingerprint_of(secret, o.key, now.value);
     const bool is_update = o.action == store_action::update;
 
@@ -57019,17 +57587,17 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
 
     if ((is_update || o.may_outgrow || !(now.value <= o.value)) &&
         !can_travel(now.value, o, result))
-        return std::unexpected(store_errc::too_large);
+        return unexpected(store_errc::too_large);
     if (const auto done = store.put(o.token, o.key, now); !done.has_value()) return done;
     return store.commit();
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> forget(Store& store, const store_operation<Key, Value>& o,
-                                       const hash_key& secret, store_result<Key, Value>& result) {
+expected<void, store_errc> forget(Store& store, const store_operation<Key, Value>& o,
+                                  const hash_key& secret, store_result<Key, Value>& result) {
     stored<Value> now;
     const auto found = store.get(o.token, o.key, now);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     if (!*found) return {};
     result.before = result.after = fingerprint_of(secret, o.key, now.value);
     if (!(now.value <= o.value)) return {};
@@ -57048,8 +57616,8 @@ void collect(stored_entry<Key, Value> e, const decode_limits& limits,
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
-                                           store_result<Key, Value>& result) {
+expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
+                                      store_result<Key, Value>& result) {
     std::vector<std::byte> payload;
     bool is_full = false;
     return store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
@@ -57067,8 +57635,8 @@ std::expected<void, store_errc> scan_range(Store& store, const store_operation<K
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
-                                            store_result<Key, Value>& result) {
+expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
+                                       store_result<Key, Value>& result) {
     std::vector<std::byte> payload;
     for (const std::uint64_t wanted : o.tokens) {
         const std::size_t entries = result.entries.size(), bytes = result.bytes;
@@ -57129,8 +57697,8 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
             result.value =
                 detail::is_deleted_before(now.value, o.forgotten) ? Value() : std::move(now.value);
             result.is_held = now.is_held;
-            result.outcome = found.has_value() ? std::expected<void, store_errc>()
-                                               : std::unexpected(found.error());
+            result.outcome =
+                found.has_value() ? expected<void, store_errc>() : unexpected(found.error());
             break;
         }
         case store_action::merge:
@@ -57156,7 +57724,7 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
 }
 
 // <coterie/replication/store_event.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key>
 struct store_identity {
@@ -57239,7 +57807,7 @@ enum class store_message_errc : std::uint8_t {
 }
 
 // <coterie/replication/basic_coordinator.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class read_repair : std::uint8_t {
     none,
@@ -57387,23 +57955,22 @@ public:
     basic_coordinator(store_identity<Key> identity, ring_view view,
                       const coordinator_options& options = {}, any_wall_clock clock = {});
 
-    std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                                steady_time now, output& out) {
+    expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
+                                           steady_time now, output& out) {
         return begin_request(key, options.timeout, now, out,
                              [&](request& q) { return begin_read(q, nullptr, options, now, out); });
     }
 
-    std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out) {
+    expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                 const read_options& options, steady_time now,
+                                                 output& out) {
         return begin_request(key, options.timeout, now, out,
                              [&](request& q) { return begin_read(q, &seen, options, now, out); });
     }
 
-    std::expected<std::uint64_t, not_sent> write(const Key& key,
-                                                 const typename Value::update& update,
-                                                 const write_options& options, steady_time now,
-                                                 output& out);
+    expected<std::uint64_t, not_sent> write(const Key& key, const typename Value::update& update,
+                                            const write_options& options, steady_time now,
+                                            output& out);
 
     void observe(causality::hybrid_timestamp time) { clock_->observe(time); }
 
@@ -57425,8 +57992,8 @@ public:
     }
 
     static void start(steady_time  , output&  ) {}
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
     [[nodiscard]] coordinator_status status() const {
@@ -57510,18 +58077,17 @@ private:
     };
 
     template <class T>
-    std::expected<void, not_sent> check_payload(const Key& key, const T& x);
-    std::expected<std::uint64_t, not_sent> begin_read(request& q, const Value* seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out);
-    std::expected<std::uint64_t, not_sent> begin_write(request& q,
-                                                       const typename Value::update& update,
-                                                       const write_options& options,
-                                                       steady_time now, output& out);
+    expected<void, not_sent> check_payload(const Key& key, const T& x);
+    expected<std::uint64_t, not_sent> begin_read(request& q, const Value* seen,
+                                                 const read_options& options, steady_time now,
+                                                 output& out);
+    expected<std::uint64_t, not_sent> begin_write(request& q, const typename Value::update& update,
+                                                  const write_options& options, steady_time now,
+                                                  output& out);
     template <class Begin>
-    std::expected<std::uint64_t, not_sent> begin_request(const Key& key,
-                                                         std::chrono::nanoseconds timeout,
-                                                         steady_time now, output& out, Begin begin);
+    expected<std::uint64_t, not_sent> begin_request(const Key& key,
+                                                    std::chrono::nanoseconds timeout,
+                                                    steady_time now, output& out, Begin begin);
     request* open(const Key& key, std::chrono::nanoseconds timeout, steady_time now);
     void renumber(request& q, std::uint64_t place);
     void release(request& q);
@@ -57530,7 +58096,7 @@ private:
         release(q);
         clear(q);
     }
-    std::unexpected<not_sent> refuse(request& q, not_sent why);
+    unexpected<not_sent> refuse(request& q, not_sent why);
 
     unsigned add_node(request& q, std::uint32_t node) {
         q.nodes[q.size] = node;
@@ -57559,12 +58125,12 @@ private:
     [[nodiscard]] bool may_stamp(const request& q, steady_time now);
     void resume_writes(steady_time now, output& out);
     void resume_write(request& q, steady_time now, output& out);
-    std::expected<void, not_sent> send_write(request& q, const typename Value::update& update,
-                                             steady_time now, output& out);
+    expected<void, not_sent> send_write(request& q, const typename Value::update& update,
+                                        steady_time now, output& out);
     bool read_first(request& q, output& out);
     void advance_first_read(request& q, steady_time now, output& out);
-    std::expected<void, not_sent> make_write(request& q, const typename Value::update& update,
-                                             steady_time now, output& out);
+    expected<void, not_sent> make_write(request& q, const typename Value::update& update,
+                                        steady_time now, output& out);
     bool ask_for_update(request& q, output& out);
     void send_update(request& q, unsigned slot, output& out);
     void hint(request& q, unsigned slot, output& out);
@@ -57627,7 +58193,7 @@ private:
 }
 
 // <coterie/replication/detail/integrity.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class integrity {
 public:
@@ -57645,7 +58211,7 @@ private:
 }
 
 // <coterie/replication/epoch_log.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
 
@@ -57862,7 +58428,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
         w.raw(x.bytes_);
     }
 
-    static std::expected<log, decode_error> decode(reader& r) {
+    static expected<log, decode_error> decode(reader& r) {
         log x;
         x.base_ = r.varint();
         if (x.base_ > coterie::replication::max_log_number) (void)r.fail(decode_errc::out_of_range);
@@ -57887,7 +58453,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
         if (r.ok() && (!has_epochs || start < x.starts_.size()))
             (void)r.fail(decode_errc::invalid_value);
         if (!r.ok() || !r.count_memory(static_cast<std::size_t>(bytes), 1))
-            return std::unexpected(r.error());
+            return unexpected(r.error());
         const auto all = r.raw(static_cast<std::size_t>(bytes));
         x.bytes_.assign(all.begin(), all.end());
         return r.result(std::move(x));
@@ -57914,7 +58480,7 @@ private:
 };
 
 // <coterie/replication/leader_follower_event.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class leader_follower_errc : std::uint8_t {
 
@@ -58067,7 +58633,7 @@ struct leader_follower_status {
 }
 
 // <coterie/replication/leader_follower_calls.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -58076,7 +58642,7 @@ class append_call : public coterie::detail::call_type<std::uint64_t, leader_foll
 public:
     explicit append_call(std::vector<std::byte> command) : command_(std::move(command)) {}
 
-    std::expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
+    expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
 
         const auto index = log.append(std::exchange(command_, {}), now, out);
         if (index.has_value()) return index_ = *index;
@@ -58123,7 +58689,7 @@ protected:
 }
 
 // <coterie/replication/leader_follower_members.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct shipping_members {
     std::uint64_t epoch = 0;
@@ -58145,7 +58711,7 @@ struct coterie::codec<coterie::replication::shipping_members> {
         w.varint(x.admissions);
         codec<std::vector<std::string>>::encode(w, x.names);
     }
-    static std::expected<members, decode_error> decode(reader& r) {
+    static expected<members, decode_error> decode(reader& r) {
         members x;
         x.epoch = r.varint();
         if (x.epoch == 0) return r.fail(decode_errc::invalid_value);
@@ -58156,7 +58722,7 @@ struct coterie::codec<coterie::replication::shipping_members> {
 };
 
 // <coterie/replication/leader_follower_message.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class shipping_kind : std::uint8_t {
     append,
@@ -58264,7 +58830,7 @@ struct tagged_versions {
         return (x.*Log).origin().tag == 0 ? 1 : 2;
     }
     static void encode(writer& w, const T& x, std::uint8_t  ) { codec<T>::encode(w, x); }
-    static std::expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
+    static expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
         return codec<T>::decode(r);
     }
 };
@@ -58292,7 +58858,7 @@ struct coterie::codec<coterie::replication::shipping_message> {
         if (m.kind == kind::state) w.bytes(m.part);
         if (has_members) codec<members>::encode(w, m.members);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         const unsigned what = r.fixed<std::uint8_t>();
         const bool has_tag = what >= tagged;
@@ -58371,7 +58937,7 @@ struct coterie::versioned_codec<coterie::replication::shipping_message> {
         }
         codec<message>::encode(w, older);
     }
-    static std::expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
+    static expected<message, decode_error> decode(reader& r, std::uint8_t  ) {
         return codec<message>::decode(r);
     }
 };
@@ -58384,7 +58950,7 @@ struct coterie::codec<coterie::replication::shipping_record> {
         coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
-    static std::expected<record, decode_error> decode(reader& r) {
+    static expected<record, decode_error> decode(reader& r) {
         record x;
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.entries = r.value<coterie::replication::epoch_log>();
@@ -58402,7 +58968,7 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
         codec<coterie::replication::epoch_log>::encode(w, x.log);
         w.bytes(x.state);
     }
-    static std::expected<snapshot, decode_error> decode(reader& r) {
+    static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.index = r.varint();
@@ -58426,7 +58992,7 @@ struct coterie::versioned_codec<coterie::replication::shipping_snapshot>
                                            &replication::shipping_snapshot::log> {};
 
 // <coterie/replication/leader_follower_mistake.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") leader_follower_mistake : std::uint8_t {
     epoch_not_durable, old_epoch_accepted, unknown_not_told, own_append_not_durable,
@@ -58445,7 +59011,7 @@ struct no_leader_follower_mistakes {
 }
 
 // <coterie/replication/leader_follower_options.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class shipping_mode : std::uint8_t {
     asynchronous,
@@ -58522,7 +59088,7 @@ struct leader_follower_options {
 }
 
 // <coterie/replication/basic_leader_follower.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Mistakes = no_leader_follower_mistakes>
 class basic_leader_follower {
@@ -58536,7 +59102,7 @@ public:
     using output = protocol_output<address, message, event, record, snapshot>;
 
     template <class T>
-    using result = std::expected<T, error>;
+    using result = expected<T, error>;
 
     template <class Front>
     using hosted_calls = leader_follower_calls<Front>;
@@ -58678,8 +59244,8 @@ private:
         std::vector<std::byte> bytes;
     };
 
-    static std::unexpected<error> no(error e) noexcept { return std::unexpected(e); }
-    std::unexpected<error> refuse(error e) noexcept {
+    static unexpected<error> no(error e) noexcept { return unexpected(e); }
+    unexpected<error> refuse(error e) noexcept {
         ++refused_messages_;
         return no(e);
     }
@@ -58812,7 +59378,7 @@ private:
 }
 
 // <coterie/replication/detail/leaderless/blocked_tokens.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 [[nodiscard]] constexpr std::chrono::nanoseconds doubled(std::chrono::nanoseconds pause,
                                                          unsigned failures,
@@ -58912,7 +59478,7 @@ private:
 }
 
 // <coterie/replication/detail/leaderless/fifo.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class T>
 class fifo {
@@ -58940,7 +59506,7 @@ private:
 }
 
 // <coterie/replication/detail/leaderless/handover_window.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Key, class Value>
 struct handover {
@@ -59020,7 +59586,7 @@ private:
 }
 
 // <coterie/replication/detail/leaderless/store_mark.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class view_marks {
 public:
@@ -59080,7 +59646,7 @@ private:
 }
 
 // <coterie/replication/detail/leaderless/token_filter.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class token_filter {
 public:
@@ -59106,7 +59672,7 @@ private:
 }
 
 // <coterie/replication/held_ranges.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -59504,7 +60070,7 @@ inline std::optional<steady_time> held_ranges::current_as_of(std::uint64_t token
 }
 
 // <coterie/replication/hint_queue.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key>
 class hint_queue {
@@ -59611,7 +60177,7 @@ private:
 }
 
 // <coterie/replication/fingerprint.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct fingerprint {
     std::uint64_t count = 0;
@@ -59636,7 +60202,7 @@ struct fingerprint {
 }
 
 // <coterie/replication/detail/reconciliation/tree_nodes.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Node>
 class node_pool {
@@ -59846,7 +60412,7 @@ struct tree_branch {
 }
 
 // <coterie/replication/fingerprint_tree.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <std::size_t IdSize = 32>
 class fingerprint_tree {
@@ -60130,7 +60696,7 @@ void fingerprint_tree<IdSize>::mend(detail::node_pool<Node>& pool, branch& paren
 }
 
 // <coterie/replication/detail/reconciliation/range_view.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 inline constexpr std::uint64_t max_listed = 128;
 
@@ -60299,7 +60865,7 @@ void range_view<IdSize>::answer(writer& w, const reconcile_record& asked,
 }
 
 // <coterie/replication/detail/reconciliation/difference_search.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <std::size_t IdSize>
 class difference_search {
@@ -60584,7 +61150,7 @@ void difference_search<IdSize>::take_items(const view& here, const task& t,
 }
 
 // <coterie/replication/reconcile_options.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class reconcile_errc : std::uint8_t {
 
@@ -60678,7 +61244,7 @@ inline void reconcile_status::append_to(std::string& out) const {
 }
 
 // <coterie/replication/range_reconciler.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <std::size_t IdSize = 32, std::regular Address = std::string>
 class range_reconciler {
@@ -60716,8 +61282,8 @@ public:
 
     bool erase(const item& x) { return items_.erase(x); }
 
-    std::expected<std::uint64_t, error> reconcile(const Address& peer, std::uint64_t first,
-                                                  std::uint64_t last, steady_time now, output& out);
+    expected<std::uint64_t, error> reconcile(const Address& peer, std::uint64_t first,
+                                             std::uint64_t last, steady_time now, output& out);
 
     void cancel(std::uint64_t reconciliation) {
         std::erase_if(running_, [=](const session& s) { return s.id == reconciliation; });
@@ -60741,8 +61307,8 @@ public:
         if (running_.empty()) next_ = coterie::detail::start_number({}, boot_, now);
     }
 
-    std::expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const Address& from, const message& m, steady_time now,
+                                  output& out);
 
     void tick(steady_time now, output& out);
 
@@ -60763,8 +61329,8 @@ private:
     };
 
     static std::uint64_t hash_of_cluster(const hash_key& secret) noexcept;
-    [[nodiscard]] std::unexpected<error> refuse(error cause) noexcept;
-    std::expected<void, error> answer(const Address& from, const message& m, output& out);
+    [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
+    expected<void, error> answer(const Address& from, const message& m, output& out);
     void go_on(session& s, steady_time now, output& out);
     void send(session& s, steady_time now, output& out);
     void tell(session& s, reconcile_news what, std::vector<item>& items, output& out);
@@ -60791,16 +61357,16 @@ std::uint64_t range_reconciler<IdSize, Address>::hash_of_cluster(const hash_key&
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::unexpected<reconcile_errc> range_reconciler<IdSize, Address>::refuse(error cause) noexcept {
+unexpected<reconcile_errc> range_reconciler<IdSize, Address>::refuse(error cause) noexcept {
     ++(cause == error::malformed ? counts_.refused_malformed : counts_.refused_other_cluster);
-    return std::unexpected(cause);
+    return unexpected(cause);
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::expected<std::uint64_t, reconcile_errc> range_reconciler<IdSize, Address>::reconcile(
+expected<std::uint64_t, reconcile_errc> range_reconciler<IdSize, Address>::reconcile(
     const Address& peer, std::uint64_t first, std::uint64_t last, steady_time now, output& out) {
     COTERIE_ASSERT(first <= last);
-    if (running_.size() >= options_.max_running) return std::unexpected(error::too_many);
+    if (running_.size() >= options_.max_running) return unexpected(error::too_many);
     const std::uint64_t id = next_;
     running_.push_back({.id = id, .peer = peer, .differences = search(first, last), .due = now});
     go_on(running_.back(), now, out);
@@ -60861,10 +61427,10 @@ void range_reconciler<IdSize, Address>::end(session& s, reconcile_news how, outp
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(const Address& from,
-                                                                               const message& m,
-                                                                               steady_time now,
-                                                                               output& out) {
+expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(const Address& from,
+                                                                          const message& m,
+                                                                          steady_time now,
+                                                                          output& out) {
     if (!m.is_answer) return answer(from, m, out);
     const auto s = std::ranges::find_if(running_, [&](const session& x) {
         return x.question.number == m.number && m.number != 0 && x.peer == from;
@@ -60885,9 +61451,9 @@ std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(c
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::answer(const Address& from,
-                                                                              const message& m,
-                                                                              output& out) {
+expected<void, reconcile_errc> range_reconciler<IdSize, Address>::answer(const Address& from,
+                                                                         const message& m,
+                                                                         output& out) {
     using detail::reconcile_record;
     using detail::record_kind;
     if (m.cluster != cluster_) return refuse(error::other_cluster);
@@ -60939,7 +61505,7 @@ std::optional<steady_time> range_reconciler<IdSize, Address>::next_deadline() co
 }
 
 // <coterie/replication/basic_replica.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct replica_options {
 
@@ -61083,7 +61649,7 @@ public:
 
     void done(store_result<Key, Value>& result, steady_time now, output& out);
 
-    void synced(std::expected<void, store_errc> result, steady_time now, output& out);
+    void synced(expected<void, store_errc> result, steady_time now, output& out);
 
     void reach(const std::string& node, steady_time now) {
         handovers_.erase(node);
@@ -61118,8 +61684,8 @@ public:
     }
 
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     [[nodiscard]] replica_status status() const;
@@ -61343,7 +61909,7 @@ private:
 }
 
 // <coterie/crdt/detail/replicator/lineage.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 struct stored_lineage {
     causality::replica_id name;
@@ -61430,7 +61996,7 @@ private:
 }
 
 // <coterie/crdt/detail/replicator/shared_state.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <delta_lattice State>
 struct shared_state {
@@ -61478,7 +62044,7 @@ struct coterie::codec<coterie::crdt::detail::shared_state<State>> {
         encode_to(w, x.versions);
         encode_to(w, x.value);
     }
-    static std::expected<shared, decode_error> decode(reader& r) {
+    static expected<shared, decode_error> decode(reader& r) {
         shared x;
         x.is_second_hand = r.boolean();
         x.versions = r.value<crdt::g_counter<>>();
@@ -61488,7 +62054,7 @@ struct coterie::codec<coterie::crdt::detail::shared_state<State>> {
 };
 
 // <coterie/crdt/detail/replicator/delta_log.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 struct log_entry {
     std::vector<std::byte> bytes;
@@ -61505,17 +62071,17 @@ public:
     [[nodiscard]] persist_token last() const noexcept { return last_; }
     [[nodiscard]] std::uint64_t snapshots() const noexcept { return snapshots_; }
 
-    std::expected<void, std::string> read(persist_token token, const log_entry& entry,
-                                          bool is_snapshot, shared& state, stored_lineage& of) {
+    expected<void, std::string> read(persist_token token, const log_entry& entry, bool is_snapshot,
+                                     shared& state, stored_lineage& of) {
         reader r(entry.bytes, coterie::detail::stored_limits());
         if (r.boolean()) {
-            if (!has_own_signature(r)) return std::unexpected("it holds another type of value");
+            if (!has_own_signature(r)) return unexpected("it holds another type of value");
             of.name = r.value<causality::replica_id>();
             of.witnesses = r.value<std::vector<std::string>>();
             of.sealed = r.value<std::vector<causality::replica_id>>();
         }
         const auto delta = r.value<shared>();
-        if (!r.finish()) return std::unexpected(to_string(r.error()));
+        if (!r.finish()) return unexpected(to_string(r.error()));
         state.merge(delta);
         last_ = token;
         (is_snapshot ? snapshot_bytes_ : record_bytes_) += entry.bytes.size();
@@ -61592,14 +62158,14 @@ struct coterie::codec<coterie::crdt::detail::log_entry> {
     using entry = crdt::detail::log_entry;
 
     static void encode(writer& w, const entry& x) { w.raw(x.bytes); }
-    static std::expected<entry, decode_error> decode(reader& r) {
+    static expected<entry, decode_error> decode(reader& r) {
         const auto bytes = r.raw(r.remaining());
         return r.result(entry{{bytes.begin(), bytes.end()}});
     }
 };
 
 // <coterie/crdt/detail/replicator/mesh_message.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 struct progress_report {
     std::uint64_t session = 0;
@@ -61637,7 +62203,7 @@ struct coterie::codec<coterie::crdt::detail::progress_report> {
             w.varint(number);
         }
     }
-    static std::expected<report, decode_error> decode(reader& r) {
+    static expected<report, decode_error> decode(reader& r) {
         report x;
         x.session = r.fixed<std::uint64_t>();
         x.nodes = r.fixed<std::uint64_t>();
@@ -61659,7 +62225,7 @@ struct coterie::codec<coterie::crdt::detail::mesh_message<State>> {
         encode_to(w, m.exchange);
         encode_to(w, m.report);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         m.exchange = r.value<decltype(m.exchange)>();
         m.report = r.value<decltype(m.report)>();
@@ -61668,7 +62234,7 @@ struct coterie::codec<coterie::crdt::detail::mesh_message<State>> {
 };
 
 // <coterie/crdt/detail/replicator/delta_mesh.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <delta_lattice State>
 class delta_mesh {
@@ -61740,8 +62306,8 @@ public:
         return numbers;
     }
 
-    std::expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
-                                                   steady_time now, output& out);
+    expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
+                                              steady_time now, output& out);
     void tick(steady_time now, output& out);
 
     [[nodiscard]] steady_time next_deadline() const noexcept {
@@ -61813,9 +62379,9 @@ private:
 };
 
 template <delta_lattice State>
-std::expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
-                                                                  const message& m, steady_time now,
-                                                                  output& out) {
+expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
+                                                             const message& m, steady_time now,
+                                                             output& out) {
     const peer* const sender = exchange_.find(from);
     if (sender == nullptr) return exchange_.refuse(anti_entropy_errc::unknown_peer);
     if (m.report.has_value()) take_report(links_[from], *m.report);
@@ -61951,7 +62517,7 @@ void delta_mesh<State>::pass_messages(output& out) {
 }
 
 // <coterie/crdt/detail/replicator/take_over.hpp>
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Value>
 struct inheritance {
@@ -62114,7 +62680,7 @@ struct quota_heir {
 }
 
 // <coterie/replication/detail/replicator/waiting_updates.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class waiting_updates {
 public:
@@ -62161,7 +62727,7 @@ private:
 }
 
 // <coterie/replication/replicator_options.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct replicator_options {
 
@@ -62200,7 +62766,7 @@ struct update_options {
 }
 
 // <coterie/replication/detail/replicator/call_objects.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class F>
 class update_call : public coterie::detail::call_type<void, crdt::crdt_errc,
@@ -62209,7 +62775,7 @@ public:
     update_call(F change, const update_options& options, std::chrono::nanoseconds timeout)
         : change_(std::move(change)), options_(options), timeout_(timeout) {}
 
-    std::expected<std::uint64_t, error> begin(auto& replica, steady_time now, auto& out) {
+    expected<std::uint64_t, error> begin(auto& replica, steady_time now, auto& out) {
         const auto number = replica.update(change_, options_, now, out);
         if (!number.has_value()) return not_applied(call_errc::failed, number.error());
         replica.catch_up_by(saturating_add(now, timeout_ / 2));
@@ -62257,7 +62823,7 @@ private:
 }
 
 // <coterie/replication/replicator_event.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class State>
 struct replicator_event {
@@ -62293,7 +62859,7 @@ struct replicator_status {
 }
 
 // <coterie/replication/replicator_calls.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Front, class State>
 class replicator_calls : public coterie::detail::call_front<Front> {
@@ -62361,7 +62927,7 @@ private:
 }
 
 // <coterie/replication/basic_replicator.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 class replicator {
@@ -62404,9 +62970,8 @@ public:
     [[nodiscard]] replicator_status status() const noexcept;
 
     template <class Change>
-    std::expected<std::uint64_t, crdt::crdt_errc> update(Change&& change,
-                                                         const update_options& options,
-                                                         steady_time now, output& out);
+    expected<std::uint64_t, crdt::crdt_errc> update(Change&& change, const update_options& options,
+                                                    steady_time now, output& out);
 
     void stop_waiting(std::uint64_t number, output& out);
 
@@ -62423,13 +62988,13 @@ public:
 
     void run_on(const host_traits& host);
 
-    std::expected<void, std::string> restore(persist_token token, const snapshot& stored);
+    expected<void, std::string> restore(persist_token token, const snapshot& stored);
 
-    std::expected<void, std::string> replay(persist_token token, const record& stored);
+    expected<void, std::string> replay(persist_token token, const record& stored);
 
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     void persisted(persist_token token, steady_time  , output&  ) { durable_ = token; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
@@ -62468,7 +63033,7 @@ private:
     }
 
     template <class Change>
-    std::expected<shared, crdt::crdt_errc> apply(Change& change);
+    expected<shared, crdt::crdt_errc> apply(Change& change);
     void add_to_batch(shared delta);
     void commit(steady_time now, output& out);
     void take_changes(output& out);
@@ -62523,7 +63088,7 @@ private:
 }
 
 // <coterie/replication/ring_view_codec.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 inline void encode_ring(writer& w, const placement::hash_ring& ring) {
     w.varint(ring.options().copies);
@@ -62547,12 +63112,12 @@ inline bool count_points(reader& r, const std::vector<placement::node>& nodes,
     return r.count_memory(static_cast<std::size_t>(points), 24 + 4 * std::size_t{options.copies});
 }
 
-inline std::expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
+inline expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
     const placement::ring_options options{
         .copies = r.value<std::uint32_t>(), .points = r.value<std::uint32_t>(), .seed = r.varint()};
     constexpr std::size_t smallest_node = 12;
     const std::size_t count = r.count(smallest_node);
-    if (!r.count_memory(count, sizeof(placement::node))) return std::unexpected(r.error());
+    if (!r.count_memory(count, sizeof(placement::node))) return unexpected(r.error());
     std::vector<placement::node> nodes(count);
     for (placement::node& n : nodes) {
         n.name = r.string();
@@ -62560,7 +63125,7 @@ inline std::expected<placement::hash_ring, decode_error> decode_ring(reader& r) 
         n.zone = r.string();
         n.rack = r.string();
     }
-    if (!r.ok() || !count_points(r, nodes, options)) return std::unexpected(r.error());
+    if (!r.ok() || !count_points(r, nodes, options)) return unexpected(r.error());
 
     if (!std::ranges::is_sorted(nodes, {}, &placement::node::name))
         return r.fail(decode_errc::invalid_value);
@@ -62577,15 +63142,15 @@ inline void encode_view(writer& w, const ring_view& view) {
     if (view.next() != nullptr) encode_ring(w, *view.next());
 }
 
-inline std::expected<ring_view, decode_error> decode_view(reader& r) {
+inline expected<ring_view, decode_error> decode_view(reader& r) {
     if (r.version(1) == 0 && r.ok()) return r.fail(decode_errc::unsupported_version);
     const std::uint64_t settled = r.varint();
     auto now = decode_ring(r);
-    if (!now.has_value()) return std::unexpected(now.error());
+    if (!now.has_value()) return unexpected(now.error());
     ring_view view(*std::move(now), settled);
     if (!r.boolean()) return r.result(std::move(view));
     auto next = decode_ring(r);
-    if (!next.has_value()) return std::unexpected(next.error());
+    if (!next.has_value()) return unexpected(next.error());
     if (settled == std::numeric_limits<std::uint64_t>::max())
         return r.fail(decode_errc::invalid_value);
     view.begin_change(*std::move(next));
@@ -62594,12 +63159,12 @@ inline std::expected<ring_view, decode_error> decode_view(reader& r) {
 
 }
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <std::same_as<replication::ring_view> View>
 struct codec<View> {
     static void encode(writer& w, const View& view) { replication::detail::encode_view(w, view); }
-    static std::expected<View, decode_error> decode(reader& r) {
+    static expected<View, decode_error> decode(reader& r) {
         return replication::detail::decode_view(r);
     }
 };
@@ -62607,7 +63172,7 @@ struct codec<View> {
 }
 
 // <coterie/replication/detail/ring/ring_message.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 struct optional_view : std::optional<ring_view> {
     using std::optional<ring_view>::optional;
@@ -62628,13 +63193,13 @@ struct coterie::codec<coterie::replication::detail::optional_view> {
         w.boolean(view.has_value());
         if (view.has_value()) replication::detail::encode_view(w, *view);
     }
-    static std::expected<optional_view, decode_error> decode(reader& r) {
+    static expected<optional_view, decode_error> decode(reader& r) {
         if (!r.boolean()) return r.result(optional_view());
         return replication::detail::decode_view(r);
     }
 };
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 using ring_vote = coterie::detail::paxos_vote<optional_view>;
 
@@ -62698,7 +63263,7 @@ struct ring_record {
 }
 
 // <coterie/replication/ring_change.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 enum class ring_errc : std::uint8_t {
 
@@ -62790,7 +63355,7 @@ struct ring_status {
 }
 
 // <coterie/replication/ring_calls.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -62898,7 +63463,7 @@ public:
 }
 
 // <coterie/replication/basic_ring_manager.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct ring_manager_options {
 
@@ -62943,7 +63508,7 @@ public:
         return progress_.empty() ? missing_ : progress_;
     }
 
-    std::expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
+    expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
 
     void propose_abort(steady_time now);
 
@@ -62965,13 +63530,13 @@ public:
 
     void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
 
-    std::expected<void, error> restore(persist_token token, const snapshot& stored);
-    std::expected<void, error> replay(persist_token token, const record& stored) {
+    expected<void, error> restore(persist_token token, const snapshot& stored);
+    expected<void, error> replay(persist_token token, const record& stored) {
         return restore(token, stored);
     }
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out);
     void persisted(persist_token token, steady_time now, output& out);
     void met(const address& peer, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -62999,8 +63564,8 @@ private:
     void note_running(const std::string& node, bool is_same_cluster, steady_time now);
     void plan_round(steady_time at);
     void begin_round(steady_time now, output& out);
-    std::expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
-                                        output& out);
+    expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
+                                   output& out);
     void announce(ring_view chosen, steady_time now, output& out);
     void on_request(const std::string& from, const message& m, steady_time now, output& out);
     void on_response(const std::string& from, const message& m, steady_time now, output& out);
@@ -63049,11 +63614,12 @@ private:
 }
 
 // <coterie/replication/detail/watch_members.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class OnVerdict>
-std::expected<const membership::member_list*, host_error> watch_members(
-    host& node, membership::swim_options options, OnVerdict on_verdict) {
+expected<const membership::member_list*, host_error> watch_members(host& node,
+                                                                   membership::swim_options options,
+                                                                   OnVerdict on_verdict) {
     constexpr std::string_view name = "members";
     const auto on_gossip = [on_verdict](const membership::swim_event& e) {
         using kind = membership::swim_event_kind;
@@ -63072,7 +63638,7 @@ std::expected<const membership::member_list*, host_error> watch_members(
     if (!node.runs<membership::swim>(name)) {
         const membership::swim_identity self{.name = node.name(), .address = node.address()};
         const auto added = node.add(name, membership::swim(self, std::move(options)));
-        if (!added.has_value()) return std::unexpected(added.error());
+        if (!added.has_value()) return unexpected(added.error());
     }
     auto& swim = *node.find<membership::swim>(name);
     swim.subscribe(on_gossip);
@@ -63082,7 +63648,7 @@ std::expected<const membership::member_list*, host_error> watch_members(
 }
 
 // <coterie/replication/impl/leaderless/coordinator_completion.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
@@ -63219,7 +63785,7 @@ void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out)
 }
 
 // <coterie/replication/impl/leaderless/coordinator_placement.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> identity,
@@ -63373,7 +63939,7 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::take_stand_in(r
 }
 
 // <coterie/replication/impl/leaderless/coordinator_quorums.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requirement& needs,
@@ -63449,7 +64015,7 @@ bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optio
 }
 
 // <coterie/replication/detail/leaderless/life_number.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Key>
 [[nodiscard]] std::uint64_t life_number(const store_identity<Key>& node, wall_time wall,
@@ -63461,25 +64027,25 @@ template <class Key>
 }
 
 // <coterie/replication/impl/leaderless/coordinator_requests.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 template <class T>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
-                                                                                     const T& x) {
+expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
+                                                                                const T& x) {
     const auto checked = detail::read_back(key, x, limits_, scratch_);
     if (checked.has_value()) return {};
     const bool is_large = checked.error() == decode_errc::limit_exceeded ||
                           checked.error() == decode_errc::memory_exceeded;
-    return std::unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
+    return unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 template <class Begin>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
     const Key& key, std::chrono::nanoseconds timeout, steady_time now, output& out, Begin begin) {
     request* const opened = open(key, timeout, now);
-    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
+    if (opened == nullptr) return unexpected(not_sent::overloaded);
     const std::size_t sent = out.messages.size();
     const coordinator_status counted = counts_;
     const auto take_back = [&] {
@@ -63550,15 +64116,14 @@ void basic_coordinator<Key, Value, Mistakes>::clear(request& q) {
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(request& q,
-                                                                          not_sent why) {
+unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(request& q, not_sent why) {
     ++counts_.unavailable;
     close(q);
-    return std::unexpected(why);
+    return unexpected(why);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
     request& q, const Value* seen, const read_options& options, steady_time now, output& out) {
     if (const auto fits = check_payload(q.key, nothing()); !fits.has_value())
         return refuse(q, fits.error());
@@ -63602,11 +64167,11 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
     return begin_request(key, options.timeout, now, out,
-                         [&](request& q) -> std::expected<std::uint64_t, not_sent> {
+                         [&](request& q) -> expected<std::uint64_t, not_sent> {
                              const auto begun = begin_write(q, update, options, now, out);
                              if (!begun.has_value()) return refuse(q, begun.error());
                              ++counts_.writes;
@@ -63619,20 +64184,20 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
     request& q, const typename Value::update& update, const write_options& options, steady_time now,
     output& out) {
     q.is_read = false;
     q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any;
     q.is_atomic = false;
     q.repair = read_repair::none;
-    if (options.find_bad() != nullptr) return std::unexpected(not_sent::invalid_option);
+    if (options.find_bad() != nullptr) return unexpected(not_sent::invalid_option);
     if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
-        return std::unexpected(not_sent::invalid_option);
+        return unexpected(not_sent::invalid_option);
     const unsigned dw = options.dw;
     if (dw > 0 && !demand(q, q.on_disk, dw, 0, options.level, true))
-        return std::unexpected(not_sent::invalid_option);
+        return unexpected(not_sent::invalid_option);
     q.answers = {.applied = options.w == 0 || dw < options.w, .durable = dw > 0};
     (void)begin_votes(q, q.votes, q.needs);
     if (dw > 0) (void)begin_votes(q, q.disks, q.on_disk);
@@ -63640,13 +64205,12 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     const auto is_impossible = [](const std::optional<vote>& v) {
         return v.has_value() && v->state() == quorum::verdict::impossible;
     };
-    if (is_impossible(q.votes) || is_impossible(q.disks))
-        return std::unexpected(not_sent::unavailable);
+    if (is_impossible(q.votes) || is_impossible(q.disks)) return unexpected(not_sent::unavailable);
     plan_read(q, update, options);
     const bool must_wait = !may_stamp(q, now);
     if (must_wait || q.reads_first || detail::needs_state<Value>(update)) {
         if (const auto fits = check_payload(q.key, update); !fits.has_value())
-            return std::unexpected(fits.error());
+            return unexpected(fits.error());
         q.update = update;
     } else if (clock_->is_alone()) {
         q.update = update;
@@ -63655,7 +64219,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         q.at = phase::awaiting_clock;
         q.due = std::min(q.deadline, saturating_add(now, clock_->patience));
     } else if (const auto sent = send_write(q, update, now, out); !sent.has_value()) {
-        return std::unexpected(sent.error());
+        return unexpected(sent.error());
     }
     return q.id;
 }
@@ -63757,7 +64321,7 @@ void basic_coordinator<Key, Value, Mistakes>::hint_missing(request& q, bool only
 }
 
 // <coterie/replication/impl/leaderless/coordinator_responses.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::find(std::uint64_t id) -> request* {
@@ -63776,7 +64340,7 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::slot_of(
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
+expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
     if (m.is_about_clocks()) {
         clock_->take(from, m.request, m.told_time(), now);
@@ -63789,7 +64353,7 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
         return {};
     }
     const std::optional<unsigned> slot = slot_of(*q, from);
-    if (!slot.has_value()) return std::unexpected(error::not_asked);
+    if (!slot.has_value()) return unexpected(error::not_asked);
     if (!q->asked.contains(*slot)) {
         ++counts_.late;
         return {};
@@ -63815,7 +64379,7 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
     } else if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
         on_refusal(*q, *slot, no->why, out);
     } else {
-        return std::unexpected(error::not_asked);
+        return unexpected(error::not_asked);
     }
     if (q->at == phase::timing) advance_first_read(*q, now, out);
     advance(*q, out);
@@ -63948,7 +64512,7 @@ void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned sl
 }
 
 // <coterie/replication/impl/leaderless/coordinator_writes.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::may_stamp(const request& q, steady_time now) {
@@ -63998,12 +64562,12 @@ void basic_coordinator<Key, Value, Mistakes>::plan_read(request& q,
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
+expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     if (!q.reads_first && !detail::needs_state<Value>(update))
         return make_write(q, update, now, out);
     if (q.reads_first ? read_first(q, out) : ask_for_update(q, out)) return {};
-    return std::unexpected(not_sent::unavailable);
+    return unexpected(not_sent::unavailable);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -64044,12 +64608,12 @@ void basic_coordinator<Key, Value, Mistakes>::advance_first_read(request& q, ste
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
+expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     const auto time = clock_->stamp(now, q.latest);
-    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
+    if (!time.has_value()) return unexpected(not_sent::clock_failed);
     auto made = Value().apply(update, {.time = *time, .writer = writer_});
-    if (!made.has_value()) return std::unexpected(not_sent::refused);
+    if (!made.has_value()) return unexpected(not_sent::refused);
     if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);
     send_to_all(q, out);
@@ -64087,7 +64651,7 @@ void basic_coordinator<Key, Value, Mistakes>::send_update(request& q, unsigned s
 }
 
 // <coterie/replication/coordinator.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value>
 using coordinator = basic_coordinator<Key, Value>;
@@ -64095,7 +64659,7 @@ using coordinator = basic_coordinator<Key, Value>;
 }
 
 // <coterie/replication/request_error.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct request_error {
     explicit request_error(not_sent why) noexcept : refusal(why) {}
@@ -64127,12 +64691,12 @@ struct request_error {
 }
 
 // <coterie/replication/detail/leaderless/map_call.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Value, coterie::detail::call_effect Effect>
 class map_call : public coterie::detail::call_type<Value, request_error, Effect> {
 public:
-    using begun = std::expected<std::uint64_t, call_error<request_error>>;
+    using begun = expected<std::uint64_t, call_error<request_error>>;
 
     std::optional<call_result<Value, request_error>> take(const auto&  ,
                                                           const auto& e) const {
@@ -64140,14 +64704,14 @@ public:
         if (response.result == outcome::ok) return response.value;
         const request_error cause(response.result, response.needed, response.got);
         const bool is_late = response.result == outcome::timeout;
-        return std::unexpected(
+        return unexpected(
             call_error<request_error>{.code = is_late ? call_errc::timed_out : call_errc::failed,
                                       .is_indeterminate = this->writes && cause.is_indeterminate(),
                                       .cause = cause});
     }
 
 protected:
-    [[nodiscard]] static begun begun_as(const std::expected<std::uint64_t, not_sent>& number) {
+    [[nodiscard]] static begun begun_as(const expected<std::uint64_t, not_sent>& number) {
         if (number.has_value()) return *number;
         const bool is_overloaded = number.error() == not_sent::overloaded;
         return map_call::not_applied(is_overloaded ? call_errc::overloaded : call_errc::failed,
@@ -64191,7 +64755,7 @@ private:
 }
 
 // <coterie/replication/map_calls.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Front, class Key, class Value>
 class map_calls : public coterie::detail::call_front<Front> {
@@ -64244,7 +64808,7 @@ protected:
 }
 
 // <coterie/replication/map_requests.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Hosted, class Key, class Value>
 class map_requests : public map_calls<Hosted, Key, Value> {
@@ -64253,7 +64817,7 @@ public:
     using map_calls<Hosted, Key, Value>::read_since;
     using map_calls<Hosted, Key, Value>::write;
 
-    using request_result = std::expected<Value, request_error>;
+    using request_result = expected<Value, request_error>;
 
     void read(const Key& key, callback<void(request_result)> done) {
         read(key, {}, std::move(done));
@@ -64287,7 +64851,7 @@ private:
         auto pass_on = [done = std::move(done)](typename Call::result result) mutable {
             if (!done) return;
             if (result.has_value()) return done(*std::move(result));
-            done(std::unexpected(cause_of(result.error())));
+            done(unexpected(cause_of(result.error())));
         };
         static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
     }
@@ -64303,7 +64867,7 @@ private:
 }
 
 // <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
@@ -64636,7 +65200,7 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
 }
 
 // <coterie/replication/impl/leaderless/replica_handoff.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
@@ -64753,7 +65317,7 @@ void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Valu
 }
 
 // <coterie/replication/impl/leaderless/replica_lifecycle.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity, ring_view view,
@@ -64859,7 +65423,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
 }
 
 // <coterie/replication/impl/leaderless/replica_requests.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 template <class What>
@@ -64949,8 +65513,10 @@ void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) 
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
-    const address& from, const message& m, steady_time now, output& out) {
+expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(const address& from,
+                                                                                const message& m,
+                                                                                steady_time now,
+                                                                                output& out) {
     if (m.is_about_clocks()) {
         on_clock_message(from, m, now, out);
         return {};
@@ -65087,7 +65653,7 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
 }
 
 // <coterie/replication/impl/leaderless/replica_scans.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::verify_now(steady_time now) noexcept {
@@ -65261,7 +65827,7 @@ scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uin
 }
 
 // <coterie/replication/impl/leaderless/replica_storage.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
@@ -65377,8 +65943,8 @@ void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc> result,
-                                                 steady_time now, output& out) {
+void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> result, steady_time now,
+                                                 output& out) {
     COTERIE_ASSERT(is_syncing_);
     if (!result.has_value()) count(result.error());
     const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
@@ -65407,7 +65973,7 @@ void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc>
 }
 
 // <coterie/replication/impl/leaderless/replica_time.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::probe_clocks(steady_time now, output& out) {
@@ -65464,7 +66030,7 @@ causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotte
 }
 
 // <coterie/replication/impl/leaderless/replica_views.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
@@ -65547,7 +66113,7 @@ void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
 }
 
 // <coterie/replication/replica.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value>
 using replica = basic_replica<Key, Value>;
@@ -65555,7 +66121,7 @@ using replica = basic_replica<Key, Value>;
 }
 
 // <coterie/replication/replicated_map.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct replicated_map_options {
 
@@ -65613,21 +66179,20 @@ public:
         : replicated_map({.name = node.name(), .boot = node.boot(), .secret = secret}, view,
                          options, node.wall_clock()) {}
 
-    std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                                steady_time now, output& out) {
+    expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
+                                           steady_time now, output& out) {
         return requests_.read(key, options, now, out);
     }
 
-    std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out) {
+    expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                 const read_options& options, steady_time now,
+                                                 output& out) {
         return requests_.read_since(key, seen, options, now, out);
     }
 
-    std::expected<std::uint64_t, not_sent> write(const Key& key,
-                                                 const typename Value::update& update,
-                                                 const write_options& options, steady_time now,
-                                                 output& out) {
+    expected<std::uint64_t, not_sent> write(const Key& key, const typename Value::update& update,
+                                            const write_options& options, steady_time now,
+                                            output& out) {
         return requests_.write(key, update, options, now, out);
     }
 
@@ -65635,7 +66200,7 @@ public:
         integrity_.guard([&] { copies_.done(result, now, out); });
     }
 
-    void synced(std::expected<void, store_errc> result, steady_time now, output& out) {
+    void synced(expected<void, store_errc> result, steady_time now, output& out) {
         integrity_.guard([&] { copies_.synced(result, now, out); });
     }
 
@@ -65686,8 +66251,8 @@ public:
         requests_.start(now, out);
         integrity_.guard([&] { copies_.start(now, out); });
     }
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out) {
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out) {
         return integrity_.guard([&] {
 
             if (m.is_about_clocks()) {
@@ -65720,7 +66285,7 @@ private:
 }
 
 // <coterie/replication/impl/ring/paxos.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 inline std::optional<std::size_t> ring_manager::rank_of(const std::string& node) const {
     const auto& nodes = view_.now().nodes();
@@ -65736,9 +66301,9 @@ inline bool ring_manager::follows(const ring_view& next) const {
 }
 
 inline auto ring_manager::on_paxos(const std::string& from, const message& m, steady_time now,
-                                   output& out) -> std::expected<void, error> {
+                                   output& out) -> expected<void, error> {
     if (m.vote.value.has_value() ? !follows(*m.vote.value) : m.kind == kind::accept)
-        return std::unexpected(error::invalid_view);
+        return unexpected(error::invalid_view);
     highest_round_ = std::max(highest_round_, m.vote.promised.round);
     if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
     if (m.kind == kind::promise || m.kind == kind::accepted) on_response(from, m, now, out);
@@ -65748,14 +66313,14 @@ inline auto ring_manager::on_paxos(const std::string& from, const message& m, st
 }
 
 inline auto ring_manager::propose_change(const placement::hash_ring& next, steady_time now)
-    -> std::expected<void, error> {
-    if (options_.is_ring_fixed) return std::unexpected(error::ring_fixed);
-    if (durable_view_.next() != nullptr) return std::unexpected(error::change_in_progress);
+    -> expected<void, error> {
+    if (options_.is_ring_fixed) return unexpected(error::ring_fixed);
+    if (durable_view_.next() != nullptr) return unexpected(error::change_in_progress);
     if (proposal_.has_value() && proposal_->next() != nullptr) {
-        if (*proposal_->next() != next) return std::unexpected(error::change_in_progress);
+        if (*proposal_->next() != next) return unexpected(error::change_in_progress);
         if (missing_.empty() || now - missing_since_ < wait_for_new_nodes) return {};
         withdraw();
-        return std::unexpected(error::node_missing);
+        return unexpected(error::node_missing);
     }
     ring_view changing = durable_view_;
     changing.begin_change(next);
@@ -65907,7 +66472,7 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
 }
 
 // <coterie/replication/impl/ring/views.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 inline ring_manager::ring_manager(std::string name, const ring_view& first,
                                   const ring_manager_options& options)
@@ -65922,8 +66487,8 @@ inline ring_manager::ring_manager(std::string name, const ring_view& first,
 }
 
 inline auto ring_manager::restore(persist_token token, const snapshot& stored)
-    -> std::expected<void, error> {
-    if (!stored.view.has_value()) return std::unexpected(error::invalid_view);
+    -> expected<void, error> {
+    if (!stored.view.has_value()) return unexpected(error::invalid_view);
     last_token_ = token;
     cluster_ = stored.cluster;
     view_ = *stored.view;
@@ -65975,16 +66540,16 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
 }
 
 inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
-                                  output& out) -> std::expected<void, error> {
+                                  output& out) -> expected<void, error> {
     note_running(from, m.cluster == cluster_, now);
     if (m.cluster != cluster_) {
         ++counts_.other_cluster;
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);
-        return std::unexpected(error::other_cluster);
+        return unexpected(error::other_cluster);
     }
     if (from != name_ && m.number == view_.number()) has_heard_ = true;
     if (m.kind == kind::view) {
-        if (!m.vote.value.has_value()) return std::unexpected(error::invalid_view);
+        if (!m.vote.value.has_value()) return unexpected(error::invalid_view);
         if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
     } else if (m.number < view_.number()) {
         send(from, kind::view, {.value = view_}, out);
@@ -66116,7 +66681,7 @@ inline ring_status ring_manager::status() const {
 }
 
 // <coterie/replication/clustered_map.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct clustered_map_options {
 
@@ -66140,7 +66705,7 @@ class clustered_map {
 public:
     using map_type = replicated_map<Key, Value>;
 
-    [[nodiscard]] static std::expected<clustered_map, host_error> add(
+    [[nodiscard]] static expected<clustered_map, host_error> add(
         host& node, std::string_view name, const ring_view& first_ring,
         const clustered_map_options& options = {});
 
@@ -66179,7 +66744,7 @@ private:
     static constexpr std::chrono::milliseconds report_interval{200};
 
     explicit clustered_map(host& node) : node_(&node) {}
-    std::expected<void, host_error> follow_members(membership::swim_options options);
+    expected<void, host_error> follow_members(membership::swim_options options);
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -66192,26 +66757,26 @@ private:
 template <class Key, replicated_value Value>
 auto clustered_map<Key, Value>::add(host& node, std::string_view name, const ring_view& first_ring,
                                     const clustered_map_options& options)
-    -> std::expected<clustered_map, host_error> {
+    -> expected<clustered_map, host_error> {
     const replica_options copies = coterie::detail::checked(options).map.copies;
     if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
-        return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
+        return unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
     clustered_map cluster(node);
     const ring_manager_options managing{.is_new_cluster = copies.is_new_cluster,
                                         .is_restored = copies.is_restored,
                                         .is_ring_fixed = options.is_ring_fixed};
     const auto ring =
         node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
-    if (!ring.has_value()) return std::unexpected(ring.error());
+    if (!ring.has_value()) return unexpected(ring.error());
     cluster.ring_ = *ring;
     map_type unstarted(node, cluster.view(), options.map, options.secret);
     unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
 
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
-    if (!map.has_value()) return std::unexpected(map.error());
+    if (!map.has_value()) return unexpected(map.error());
     cluster.map_ = *map;
     if (auto added = cluster.follow_members(options.members); !added.has_value())
-        return std::unexpected(std::move(added).error());
+        return unexpected(std::move(added).error());
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
 
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
@@ -66219,14 +66784,14 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 }
 
 template <class Key, replicated_value Value>
-std::expected<void, host_error> clustered_map<Key, Value>::follow_members(
+expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
     for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
     const auto on_verdict = [map = map_](const std::string& name, bool is_up) {
         map->call([&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up, now); });
     };
     const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
-    if (!members.has_value()) return std::unexpected(members.error());
+    if (!members.has_value()) return unexpected(members.error());
     members_ = *members;
     return {};
 }
@@ -66256,7 +66821,7 @@ void clustered_map<Key, Value>::report_progress(std::uint64_t number) const {
 }
 
 // <coterie/replication/impl/replicator/catch_up.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 void replicator<State>::begin_lineage() {
@@ -66344,7 +66909,7 @@ void replicator<State>::raise_version(const causality::replica_id& name, shared&
 }
 
 // <coterie/replication/impl/replicator/protocol.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 void replicator<State>::run_on(const host_traits& host) {
@@ -66357,15 +66922,14 @@ void replicator<State>::run_on(const host_traits& host) {
 }
 
 template <crdt::delta_lattice State>
-std::expected<void, std::string> replicator<State>::restore(persist_token token,
-                                                            const snapshot& stored) {
+expected<void, std::string> replicator<State>::restore(persist_token token,
+                                                       const snapshot& stored) {
     if (!log_.has_value()) return {};
     return log_->read(token, stored,  true, mesh_.state(), recovered_);
 }
 
 template <crdt::delta_lattice State>
-std::expected<void, std::string> replicator<State>::replay(persist_token token,
-                                                           const record& stored) {
+expected<void, std::string> replicator<State>::replay(persist_token token, const record& stored) {
     if (!log_.has_value()) return {};
     return log_->read(token, stored,  false, mesh_.state(), recovered_);
 }
@@ -66393,10 +66957,9 @@ void replicator<State>::add_peer(const std::string& name) {
 }
 
 template <crdt::delta_lattice State>
-std::expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::string& from,
-                                                                        const message& m,
-                                                                        steady_time now,
-                                                                        output& out) {
+expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::string& from,
+                                                                   const message& m,
+                                                                   steady_time now, output& out) {
     commit(now, out);
     const auto taken = mesh_.receive(from, m, now, from_mesh_);
     take_changes(out);
@@ -66491,18 +67054,19 @@ replicator_status replicator<State>::status() const noexcept {
 }
 
 // <coterie/replication/impl/replicator/updates.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 template <class Change>
-std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
-    Change&& change, const update_options& options, steady_time now, output& out) {
-    if (changes_on_stack_ > 0) return std::unexpected(crdt::crdt_errc::update_in_progress);
+expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(Change&& change,
+                                                                   const update_options& options,
+                                                                   steady_time now, output& out) {
+    if (changes_on_stack_ > 0) return unexpected(crdt::crdt_errc::update_in_progress);
     const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
     if (awaits_lineage && now < drafts_until_ && !draft_.has_value()) draft_ = mesh_.state();
 
     auto delta = apply(change);
-    if (!delta.has_value()) return std::unexpected(delta.error());
+    if (!delta.has_value()) return unexpected(delta.error());
 
     is_intact_ = false;
 
@@ -66517,7 +67081,7 @@ std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
 
 template <crdt::delta_lattice State>
 template <class Change>
-auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crdt_errc> {
+auto replicator<State>::apply(Change& change) -> expected<shared, crdt::crdt_errc> {
     static_assert(std::invocable<Change&, State&, const causality::replica_id&>,
                   "the function of an update takes the value and the replica id: [](State& value, "
                   "causality::replica_id me)");
@@ -66533,12 +67097,12 @@ auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crd
     State& value = current().value;
     crdt::detail::transaction<State> work(value);
     auto changes = crdt::detail::apply_change(work, value, with_id);
-    if (!changes.has_value()) return std::unexpected(changes.error());
+    if (!changes.has_value()) return unexpected(changes.error());
     shared delta{.value = *std::move(changes)};
     if constexpr (!crdt::detail::is_flat<State>) {
 
         if (!try_encode(delta, coterie::detail::stored_limits()).has_value())
-            return std::unexpected(crdt::crdt_errc::unreadable_value);
+            return unexpected(crdt::crdt_errc::unreadable_value);
     }
     work.keep();
     return delta;
@@ -66593,11 +67157,12 @@ void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
 }
 
 // <coterie/replication/follow_members.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class State>
-[[nodiscard]] std::expected<void, host_error> follow_members(
-    host& node, hosted<replicator<State>>& replica, membership::swim_options options = {}) {
+[[nodiscard]] expected<void, host_error> follow_members(host& node,
+                                                        hosted<replicator<State>>& replica,
+                                                        membership::swim_options options = {}) {
     const std::vector<std::string> listed = replica.protocol().peers();
     options.contacts.insert(options.contacts.end(), listed.begin(), listed.end());
     const auto on_verdict = [&replica, listed](const std::string& name, bool is_up) {
@@ -66608,7 +67173,7 @@ template <class State>
         }
     };
     const auto members = detail::watch_members(node, std::move(options), on_verdict);
-    if (!members.has_value()) return std::unexpected(members.error());
+    if (!members.has_value()) return unexpected(members.error());
 
     for (const membership::member member : **members)
         on_verdict(std::string(member.name()), is_up(member.state()));
@@ -66618,7 +67183,7 @@ template <class State>
 }
 
 // <coterie/replication/last_writer_wins.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <std::totally_ordered T>
 class last_writer_wins {
@@ -66666,7 +67231,7 @@ struct coterie::codec<coterie::replication::last_writer_wins<T>> {
     using value_type = replication::last_writer_wins<T>;
 
     static void encode(writer& w, const value_type& x) { encode_to(w, x.last_); }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.last_ = r.value<crdt::lww_register<std::optional<T>>>();
         return r.result(std::move(x));
@@ -66674,7 +67239,7 @@ struct coterie::codec<coterie::replication::last_writer_wins<T>> {
 };
 
 // <coterie/replication/lattice_value.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class U, class State>
 concept lattice_update = std::regular<U> && requires(const U& u, State& s,
@@ -66746,7 +67311,7 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
         encode_to(w, x.changed_);
         encode_to(w, x.state_);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.state_ = r.value<State>();
@@ -66755,7 +67320,7 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
 };
 
 // <coterie/replication/impl/leader_follower/epochs.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output& out)
@@ -66898,7 +67463,7 @@ void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_st
 }
 
 // <coterie/replication/impl/leader_follower/lifecycle.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identity,
@@ -67085,7 +67650,7 @@ leader_follower_status basic_leader_follower<M>::status() const {
 }
 
 // <coterie/replication/impl/leader_follower/members.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -67194,7 +67759,7 @@ void basic_leader_follower<M>::write_members(output& out) {
 }
 
 // <coterie/replication/impl/leader_follower/peers.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
@@ -67293,7 +67858,7 @@ void basic_leader_follower<M>::resolve_doubts() {
 }
 
 // <coterie/replication/impl/leader_follower/persistence.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
@@ -67363,7 +67928,7 @@ void basic_leader_follower<M>::persisted(persist_token token, steady_time  , out
 }
 
 // <coterie/replication/impl/leader_follower/shipping.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady_time now,
@@ -67634,7 +68199,7 @@ void basic_leader_follower<M>::apply(F&& f) {
 }
 
 // <coterie/replication/impl/leader_follower/snapshots.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, output& out) {
@@ -67897,28 +68462,26 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
 }
 
 // <coterie/replication/leader_follower.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 using leader_follower = basic_leader_follower<>;
 
 }
 
 // <coterie/replication/memory_store.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, class Value>
 class memory_store {
 public:
 
-    std::expected<bool, store_errc> get(std::uint64_t token, const Key& key,
-                                        stored<Value>& into) const {
+    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into) const {
         const auto at = all_.find(place_ref{token, &key});
         if (at == all_.end()) return false;
         into = at->second;
         return true;
     }
-    std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
-                                        const stored<Value>& what) {
+    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what) {
         const auto at = all_.lower_bound(place_ref{token, &key});
         if (at != all_.end() && !order()(place_ref{token, &key}, at->first))
             at->second = stored<Value>(what);
@@ -67926,20 +68489,20 @@ public:
             all_.emplace_hint(at, place(token, key), what);
         return {};
     }
-    std::expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
+    expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
         if (const auto at = all_.find(place_ref{token, &key}); at != all_.end()) all_.erase(at);
         return {};
     }
-    std::expected<void, store_errc> set_mark(std::uint64_t n) {
+    expected<void, store_errc> set_mark(std::uint64_t n) {
         mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
-    std::expected<void, store_errc> commit() { return {}; }
-    std::expected<void, store_errc> sync() { return {}; }
+    expected<void, store_errc> commit() { return {}; }
+    expected<void, store_errc> sync() { return {}; }
     template <class Visit>
-    std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                         Visit&& visit) const {
+    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
+                                    Visit&& visit) const {
         auto at = after != nullptr ? all_.upper_bound(place_ref{first, after})
                                    : all_.lower_bound(place_ref{first, nullptr});
         for (; at != all_.end() && at->first.first <= last; ++at)
@@ -67981,43 +68544,40 @@ private:
 }
 
 // <coterie/replication/logged_store.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, file_system Files>
 class logged_store {
 public:
 
-    static std::expected<logged_store, record_log_error> open(
-        Files& files, std::string directory, const record_log_options& options = {}) {
+    static expected<logged_store, record_log_error> open(Files& files, std::string directory,
+                                                         const record_log_options& options = {}) {
         record_log_options deferred = options;
         deferred.defer_repair = true;
         auto log = record_log<Files>::open(files, std::move(directory), deferred);
-        if (!log.has_value()) return std::unexpected(log.error());
+        if (!log.has_value()) return unexpected(log.error());
         logged_store store(*std::move(log));
-        if (const auto read = store.recover(); !read.has_value())
-            return std::unexpected(read.error());
+        if (const auto read = store.recover(); !read.has_value()) return unexpected(read.error());
         return store;
     }
 
-    std::expected<bool, store_errc> get(std::uint64_t token, const Key& key,
-                                        stored<Value>& into) const {
+    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into) const {
         return all_.get(token, key, into);
     }
-    std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
-                                        const stored<Value>& what) {
+    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what) {
         batch_.push_back({token, key, what});
         return {};
     }
-    std::expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
+    expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
         batch_.push_back({token, key, std::nullopt});
         return {};
     }
-    std::expected<void, store_errc> set_mark(std::uint64_t n) {
+    expected<void, store_errc> set_mark(std::uint64_t n) {
         next_mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return all_.mark(); }
-    std::expected<void, store_errc> commit() {
+    expected<void, store_errc> commit() {
 
         const std::vector<change> batch = std::exchange(batch_, {});
         const std::uint64_t new_mark = std::exchange(next_mark_, all_.mark());
@@ -68032,11 +68592,11 @@ public:
         return all_.set_mark(new_mark);
     }
     template <class Visit>
-    std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                         Visit&& visit) const {
+    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
+                                    Visit&& visit) const {
         return all_.scan(first, last, after, visit);
     }
-    std::expected<void, store_errc> sync() {
+    expected<void, store_errc> sync() {
         if (const auto done = log_.sync(); !done.has_value()) return code_of(done);
         if (logged_bytes_ < 2 * snapshot_bytes_ + least_log) return {};
 
@@ -68061,11 +68621,11 @@ private:
     explicit logged_store(record_log<Files> log) : log_(std::move(log)) {}
 
     template <class T>
-    static std::expected<void, store_errc> code_of(const std::expected<T, record_log_error>& r) {
+    static expected<void, store_errc> code_of(const expected<T, record_log_error>& r) {
         if (r.has_value()) return {};
-        if (can_repeat(r.error().code)) return std::unexpected(store_errc::no_space);
+        if (can_repeat(r.error().code)) return unexpected(store_errc::no_space);
         const bool is_large = r.error().code == record_log_errc::record_too_large;
-        return std::unexpected(is_large ? store_errc::too_large : store_errc::failed);
+        return unexpected(is_large ? store_errc::too_large : store_errc::failed);
     }
 
     static void encode(writer& w, const change& c) {
@@ -68092,7 +68652,7 @@ private:
             (void)all_.erase(c.token, c.key);
     }
 
-    std::expected<void, record_log_error> read(std::span<const std::byte> bytes) {
+    expected<void, record_log_error> read(std::span<const std::byte> bytes) {
         reader r(bytes, limits);
         next_mark_ = r.varint();
         (void)all_.set_mark(next_mark_);
@@ -68102,13 +68662,13 @@ private:
         }
         if (r.ok()) return {};
         const bool is_newer = r.error().code == decode_errc::unsupported_version;
-        return std::unexpected(record_log_error{
+        return unexpected(record_log_error{
             is_newer ? record_log_errc::unsupported_version : record_log_errc::damaged, "store"});
     }
-    std::expected<void, record_log_error> recover() {
+    expected<void, record_log_error> recover() {
         const auto snapshot = log_.read_snapshot();
-        if (!snapshot.has_value()) return std::unexpected(snapshot.error());
-        std::expected<void, record_log_error> decoded;
+        if (!snapshot.has_value()) return unexpected(snapshot.error());
+        expected<void, record_log_error> decoded;
         if (!snapshot->empty()) decoded = read(*snapshot);
         snapshot_bytes_ = snapshot->size();
         const auto replayed = log_.replay([&](std::uint64_t, std::span<const std::byte> record) {
@@ -68119,7 +68679,7 @@ private:
         if (!decoded.has_value()) return decoded;
         return replayed.has_value() ? log_.repair() : replayed;
     }
-    std::expected<void, record_log_error> write_all() {
+    expected<void, record_log_error> write_all() {
         if (const auto begun = log_.begin_snapshot(log_.next() - 1); !begun.has_value())
             return begun;
         record_.clear();
@@ -68151,7 +68711,7 @@ private:
 }
 
 // <coterie/replication/merkle_tree.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 struct token_range {
     std::uint64_t first = 0;
@@ -68219,7 +68779,7 @@ private:
 }
 
 // <coterie/replication/siblings.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class T>
 struct sibling_update {
@@ -68292,7 +68852,7 @@ struct coterie::codec<coterie::replication::sibling_update<T>> {
         encode_to(w, x.seen);
         encode_to(w, x.value);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.seen = r.value<causality::version_vector<>>();
         x.value = r.value<std::optional<T>>();
@@ -68308,7 +68868,7 @@ struct coterie::codec<coterie::replication::siblings<T>> {
         encode_to(w, x.changed_);
         encode_to(w, x.set_);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.set_ = r.value<causality::dotted_version_vector_set<T>>();
@@ -68317,7 +68877,7 @@ struct coterie::codec<coterie::replication::siblings<T>> {
 };
 
 // <coterie/replication/detail/leaderless/event_dispatcher.hpp>
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Event>
 struct event_dispatcher {
@@ -68343,7 +68903,7 @@ struct event_dispatcher {
 }
 
 // <coterie/replication/store_driver.hpp>
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Map, class Store>
 class store_driver {
@@ -68370,7 +68930,7 @@ public:
 private:
     void perform(const operation& o) {
         const auto fail = [this] {
-            result_.outcome = std::unexpected(store_errc::failed);
+            result_.outcome = unexpected(store_errc::failed);
             report_result();
         };
         coterie::detail::on_exception(
@@ -68393,9 +68953,9 @@ private:
                                                   [&] { fail_sync(number); }));
     }
     void fail_sync(std::uint64_t number) {
-        if (number == ended_syncs_) report_sync(std::unexpected(store_errc::failed));
+        if (number == ended_syncs_) report_sync(unexpected(store_errc::failed));
     }
-    void report_sync(std::expected<void, store_errc> done) {
+    void report_sync(expected<void, store_errc> done) {
         ++ended_syncs_;
         map_->call([&](Map& m, steady_time now, auto& out) { m.synced(done, now, out); });
     }
@@ -68415,11 +68975,11 @@ private:
 #if defined(COTERIE_WITH_SIM)
 
 // <coterie/sim/duration_text.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
 
-[[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
+[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept;
 
 template <class Out>
@@ -68442,18 +69002,17 @@ inline constexpr duration_unit duration_units[] = {
     return n;
 }
 
-[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_number(
+[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_number(
     std::string_view text, std::size_t digits, std::uint64_t most) noexcept {
     if (digits == 0)
-        return std::unexpected(parse_error{
+        return unexpected(parse_error{
             text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character, 0});
-    if (digits > 1 && text[0] == '0')
-        return std::unexpected(parse_error{parse_errc::not_canonical, 0});
+    if (digits > 1 && text[0] == '0') return unexpected(parse_error{parse_errc::not_canonical, 0});
     std::uint64_t number = 0;
     for (std::size_t i = 0; i < digits; ++i) {
         const auto digit = static_cast<std::uint64_t>(text[i] - '0');
         if (number > most / 10 || number * 10 > most - digit)
-            return std::unexpected(parse_error{parse_errc::out_of_range, i});
+            return unexpected(parse_error{parse_errc::out_of_range, i});
         number = number * 10 + digit;
     }
     return number;
@@ -68466,28 +69025,28 @@ inline constexpr duration_unit duration_units[] = {
     return decimals == 0 ? digits : digits + 1 + decimals;
 }
 
-[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_decimal(
+[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_decimal(
     std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
     const std::size_t digits = count_digits(text);
     const auto whole = read_number(text, digits, most / factor);
     if (!whole.has_value()) return whole;
     if (const std::size_t size = count_decimal(text); size != text.size())
-        return std::unexpected(parse_error{parse_errc::invalid_character, size});
+        return unexpected(parse_error{parse_errc::invalid_character, size});
 
     std::uint64_t fraction = 0;
     for (std::size_t i = text.size() - 1; i > digits; --i) {
         fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
-        if (fraction % 10 != 0) return std::unexpected(parse_error{parse_errc::out_of_range, i});
+        if (fraction % 10 != 0) return unexpected(parse_error{parse_errc::out_of_range, i});
         fraction /= 10;
     }
     if (*whole * factor + fraction > most)
-        return std::unexpected(parse_error{parse_errc::out_of_range, digits});
+        return unexpected(parse_error{parse_errc::out_of_range, digits});
     return *whole * factor + fraction;
 }
 
 }
 
-constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
+constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept {
     const std::size_t sign = text.starts_with('-') ? 1 : 0;
     const std::string_view magnitude = text.substr(sign);
@@ -68498,13 +69057,13 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
             magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
             static_cast<std::uint64_t>(max_text_duration.count()));
         if (!number.has_value())
-            return std::unexpected(
+            return unexpected(
                 parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
                             number.error().position + sign});
         const auto count = static_cast<std::int64_t>(*number);
         return std::chrono::nanoseconds(sign != 0 ? -count : count);
     }
-    return std::unexpected(
+    return unexpected(
         parse_error{text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character,
                     digits == 0 ? sign : digits + sign});
 }
@@ -68526,7 +69085,7 @@ constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
 }
 
 // <coterie/sim/latency.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 template <random_bit_generator G>
 [[nodiscard]] std::chrono::nanoseconds draw_exponential(G&& g, std::chrono::nanoseconds mean) {
@@ -68611,7 +69170,7 @@ private:
 #if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
 
 // <coterie/trace/node_id.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 using node_id = std::uint32_t;
 
@@ -68624,7 +69183,7 @@ inline constexpr node_id no_node = ~node_id{0};
 #if defined(COTERIE_WITH_SIM)
 
 // <coterie/sim/links.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 using trace::node_id;
 
@@ -68748,7 +69307,7 @@ inline void links::set_node_count(trace::node_id count) {
 }
 
 // <coterie/sim/link_change.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct probability {
     std::uint32_t per_million = 0;
@@ -68789,7 +69348,7 @@ struct link_change {
 }
 
 // <coterie/sim/node_clock.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct drift {
     std::int64_t parts_per_billion = 0;
@@ -68933,7 +69492,7 @@ private:
 }
 
 // <coterie/sim/detail/fault_operand_text.hpp>
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 [[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
     if (!text.ends_with(end)) return false;
@@ -69097,7 +69656,7 @@ constexpr void append_groups(Out& out, const std::vector<std::vector<std::string
 }
 
 // <coterie/sim/event_queue.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 template <class Event>
 class event_queue {
@@ -69194,7 +69753,7 @@ private:
 }
 
 // <coterie/sim/fault_kind.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 enum class fault_kind : std::uint8_t {
     partition,
@@ -69326,7 +69885,7 @@ static_assert(is_complete(fault_table), "each kind of fault has exactly one row"
 }
 
 // <coterie/sim/fault.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct fault {
 
@@ -69431,7 +69990,7 @@ constexpr void fault::append_what(Out& out) const {
 }
 
 // <coterie/sim/script_error.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 enum class script_errc : std::uint8_t {
 
@@ -69519,15 +70078,15 @@ struct script_error {
 }
 
 // <coterie/sim/parse_fault_script.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
 inline constexpr std::size_t max_script_faults = 10'000;
 
-[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
     std::string_view text);
 
-[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes);
 
 namespace detail {
@@ -69728,18 +70287,17 @@ private:
     std::size_t at_ = 0;
 };
 
-[[nodiscard]] constexpr std::expected<fault, script_error> read_fault(
+[[nodiscard]] constexpr expected<fault, script_error> read_fault(
     std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
     if (words[0].text != "at" && words[0].text != "from")
-        return std::unexpected(script_error{script_errc::expected_at, line, words[0].column});
+        return unexpected(script_error{script_errc::expected_at, line, words[0].column});
     const std::size_t end = words.back().column + words.back().text.size();
     const auto at =
         words.size() > 1 ? parse_duration(words[1].text) : parse_duration(std::string_view{});
     if (!at.has_value() || at->count() < 0)
-        return std::unexpected(script_error{script_errc::expected_time, line,
-                                            words.size() > 1 ? words[1].column : end});
-    if (words.size() == 2)
-        return std::unexpected(script_error{script_errc::expected_fault, line, end});
+        return unexpected(script_error{script_errc::expected_time, line,
+                                       words.size() > 1 ? words[1].column : end});
+    if (words.size() == 2) return unexpected(script_error{script_errc::expected_fault, line, end});
     script_error furthest{script_errc::expected_fault, line, 0};
     for (const fault_syntax& syntax : fault_table) {
         fault_reader reader(words.subspan(2), nodes);
@@ -69749,7 +70307,7 @@ private:
         }
         if (reader.column > furthest.column) furthest = {reader.code, line, reader.column};
     }
-    return std::unexpected(furthest);
+    return unexpected(furthest);
 }
 
 template <class Use>
@@ -69776,24 +70334,24 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
     return {};
 }
 
-[[nodiscard]] constexpr std::expected<fault_script, script_error> read_fault_script(
+[[nodiscard]] constexpr expected<fault_script, script_error> read_fault_script(
     std::string_view text, const std::vector<std::string>* nodes) {
     fault_script script;
     const auto error =
         for_each_line(text, [&](std::span<const script_word> words, std::size_t line) {
             return add_fault(script, words, line, nodes);
         });
-    if (error) return std::unexpected(*error);
+    if (error) return unexpected(*error);
     return script;
 }
 
 }
 
-constexpr std::expected<fault_script, script_error> parse_fault_script(std::string_view text) {
+constexpr expected<fault_script, script_error> parse_fault_script(std::string_view text) {
     return detail::read_fault_script(text, nullptr);
 }
 
-constexpr std::expected<fault_script, script_error> parse_fault_script(
+constexpr expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes) {
     std::vector<std::string> names(nodes.begin(), nodes.end());
     std::sort(names.begin(), names.end());
@@ -69803,7 +70361,7 @@ constexpr std::expected<fault_script, script_error> parse_fault_script(
 }
 
 // <coterie/sim/detail/sort_by_time.hpp>
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 inline void sort_by_time(std::vector<fault>& faults) {
     event_queue<fault> queue;
@@ -69817,7 +70375,7 @@ inline void sort_by_time(std::vector<fault>& faults) {
 }
 
 // <coterie/sim/clock_faults.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct clock_fault_profile {
 
@@ -69953,7 +70511,7 @@ void add_clock_faults(fault_script& script, const clock_fault_profile& profile,
 }
 
 // <coterie/sim/disk.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
 using coterie::describe;
@@ -69986,34 +70544,34 @@ public:
     void set_profile(const disk_profile& profile) { profile_ = profile; }
     [[nodiscard]] const disk_profile& profile() const noexcept { return profile_; }
 
-    std::expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
+    expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
 
-    std::expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
+    expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
 
     [[nodiscard]] bytes read(std::string_view file) const;
 
-    std::expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
-                                               std::span<std::byte> into) const;
+    expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
+                                          std::span<std::byte> into) const;
 
-    std::expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
+    expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
 
-    std::expected<void, file_errc> remove(std::string_view file);
+    expected<void, file_errc> remove(std::string_view file);
 
-    std::expected<void, file_errc> rename(std::string_view from, std::string_view to);
+    expected<void, file_errc> rename(std::string_view from, std::string_view to);
 
-    std::expected<void, file_errc> sync(std::string_view file);
+    expected<void, file_errc> sync(std::string_view file);
 
-    std::expected<void, file_errc> sync_directory(std::string_view directory);
+    expected<void, file_errc> sync_directory(std::string_view directory);
 
-    std::expected<void, file_errc> take_directory(std::string_view) { return {}; }
+    expected<void, file_errc> take_directory(std::string_view) { return {}; }
 
-    [[nodiscard]] std::expected<std::vector<file_entry>, file_errc> list(
+    [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
         std::string_view directory) const;
 
     [[nodiscard]] std::uint64_t position(std::string_view file) const;
 
-    std::expected<void, file_errc> sync_now(std::string_view file,
-                                            std::uint64_t up_to = ~std::uint64_t{0});
+    expected<void, file_errc> sync_now(std::string_view file,
+                                       std::uint64_t up_to = ~std::uint64_t{0});
 
     [[nodiscard]] std::chrono::nanoseconds draw_sync_time() { return profile_.sync.draw(random_); }
 
@@ -70102,10 +70660,10 @@ inline disk::file_id disk::make(std::string_view file) {
     return id;
 }
 
-inline std::expected<void, file_errc> disk::append(std::string_view file,
-                                                   std::span<const std::byte> data) {
-    if (fails()) return std::unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return std::unexpected(file_errc::no_space);
+inline expected<void, file_errc> disk::append(std::string_view file,
+                                              std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
     ++time_;
     content* const found = find(file);
     content& c = found != nullptr ? *found : contents_.at(make(file));
@@ -70115,10 +70673,10 @@ inline std::expected<void, file_errc> disk::append(std::string_view file,
     return {};
 }
 
-inline std::expected<void, file_errc> disk::replace(std::string_view file,
-                                                    std::span<const std::byte> data) {
-    if (fails()) return std::unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return std::unexpected(file_errc::no_space);
+inline expected<void, file_errc> disk::replace(std::string_view file,
+                                               std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
     ++time_;
     content& c = contents_.at(make(file));
     c.seen.assign(data.begin(), data.end());
@@ -70132,10 +70690,10 @@ inline disk::bytes disk::read(std::string_view file) const {
     return c == nullptr ? bytes{} : c->seen;
 }
 
-inline std::expected<std::size_t, file_errc> disk::read(std::string_view file, std::uint64_t offset,
-                                                        std::span<std::byte> into) const {
+inline expected<std::size_t, file_errc> disk::read(std::string_view file, std::uint64_t offset,
+                                                   std::span<std::byte> into) const {
     const content* const c = find(file);
-    if (c == nullptr) return std::unexpected(file_errc::not_found);
+    if (c == nullptr) return unexpected(file_errc::not_found);
     if (offset >= c->seen.size()) return 0;
     const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
     const std::size_t size = std::min(from.size(), into.size());
@@ -70143,10 +70701,10 @@ inline std::expected<std::size_t, file_errc> disk::read(std::string_view file, s
     return size;
 }
 
-inline std::expected<void, file_errc> disk::truncate(std::string_view file, std::uint64_t size) {
-    if (fails()) return std::unexpected(file_errc::io_error);
+inline expected<void, file_errc> disk::truncate(std::string_view file, std::uint64_t size) {
+    if (fails()) return unexpected(file_errc::io_error);
     content* const c = find(file);
-    if (c == nullptr) return std::unexpected(file_errc::not_found);
+    if (c == nullptr) return unexpected(file_errc::not_found);
     if (size >= c->seen.size()) return {};
     c->unsynced.push_back({++time_, size, {}, true});
     apply(c->seen, c->unsynced.back());
@@ -70172,18 +70730,18 @@ inline void disk::change_names(std::string_view name, file_id file, std::string_
     apply(names_, renamings_.back());
 }
 
-inline std::expected<void, file_errc> disk::remove(std::string_view file) {
-    if (fails()) return std::unexpected(file_errc::io_error);
-    if (find(file) == nullptr) return std::unexpected(file_errc::not_found);
+inline expected<void, file_errc> disk::remove(std::string_view file) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (find(file) == nullptr) return unexpected(file_errc::not_found);
     ++time_;
     change_names({}, 0, file);
     return {};
 }
 
-inline std::expected<void, file_errc> disk::rename(std::string_view from, std::string_view to) {
-    if (fails()) return std::unexpected(file_errc::io_error);
+inline expected<void, file_errc> disk::rename(std::string_view from, std::string_view to) {
+    if (fails()) return unexpected(file_errc::io_error);
     const auto found = names_.find(from);
-    if (found == names_.end()) return std::unexpected(file_errc::not_found);
+    if (found == names_.end()) return unexpected(file_errc::not_found);
     ++time_;
     contents_.at(found->second).changed = time_;
     change_names(to, found->second, from);
@@ -70215,8 +70773,7 @@ inline void disk::forget_nameless() {
     });
 }
 
-inline std::expected<std::vector<file_entry>, file_errc> disk::list(
-    std::string_view directory) const {
+inline expected<std::vector<file_entry>, file_errc> disk::list(std::string_view directory) const {
     std::vector<file_entry> found;
     const std::string prefix = std::string(directory) + '/';
     for (auto f = names_.lower_bound(prefix); f != names_.end() && f->first.starts_with(prefix);
@@ -70235,17 +70792,17 @@ inline void disk::write_out(content& c, std::uint64_t up_to, double survival) {
     c.unsynced.erase(c.unsynced.begin(), next);
 }
 
-inline std::expected<void, file_errc> disk::sync(std::string_view file) {
+inline expected<void, file_errc> disk::sync(std::string_view file) {
     content* const c = find(file);
-    if (c == nullptr) return std::unexpected(file_errc::not_found);
+    if (c == nullptr) return unexpected(file_errc::not_found);
     const bool failed = fails();
     write_out(*c, time_, failed ? profile_.survival : 1);
-    if (failed) return std::unexpected(file_errc::io_error);
+    if (failed) return unexpected(file_errc::io_error);
     return {};
 }
 
-inline std::expected<void, file_errc> disk::sync_directory(std::string_view directory) {
-    if (fails()) return std::unexpected(file_errc::io_error);
+inline expected<void, file_errc> disk::sync_directory(std::string_view directory) {
+    if (fails()) return unexpected(file_errc::io_error);
     const auto is_here = [directory](std::string_view name) {
         const std::size_t slash = name.rfind('/');
         return slash != std::string_view::npos && name.substr(0, slash) == directory;
@@ -70259,7 +70816,7 @@ inline std::uint64_t disk::position(std::string_view file) const {
     return c == nullptr ? 0 : c->changed;
 }
 
-inline std::expected<void, file_errc> disk::sync_now(std::string_view file, std::uint64_t up_to) {
+inline expected<void, file_errc> disk::sync_now(std::string_view file, std::uint64_t up_to) {
     const bool failed = fails();
     if (!failed)
         make_names_durable([&](const renaming& r) {
@@ -70269,7 +70826,7 @@ inline std::expected<void, file_errc> disk::sync_now(std::string_view file, std:
     const auto found = durable_names_.find(file);
     if (found != durable_names_.end())
         write_out(contents_.at(found->second), up_to, failed ? profile_.survival : 1);
-    if (failed) return std::unexpected(file_errc::io_error);
+    if (failed) return unexpected(file_errc::io_error);
     return {};
 }
 
@@ -70365,7 +70922,7 @@ inline std::vector<std::string> disk::files() const {
 }
 
 // <coterie/sim/draw_script.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct fault_weights {
     std::uint32_t partition = 4;
@@ -70672,7 +71229,7 @@ fault_script draw_script(const nemesis_profile& profile, std::span<const std::st
 #include <deque>
 
 // <coterie/trace/trace_hash.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 class trace_hash {
 public:
@@ -70684,7 +71241,7 @@ public:
         std::size_t i = 0;
         for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
         if (i < text.size()) record.add(last_word(text));
-        state_ = v0::detail::mix64(state_ ^ record.sum);
+        state_ = coterie::detail::mix64(state_ ^ record.sum);
     }
 
     [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
@@ -70699,14 +71256,14 @@ private:
 
         void add(std::uint64_t x) noexcept {
             place += 0x9E3779B97F4A7C15U;
-            sum += v0::detail::mix64(x ^ place);
+            sum += coterie::detail::mix64(x ^ place);
         }
     };
 
     static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
         std::array<std::byte, 8> bytes{};
         std::memcpy(bytes.data(), text.data() + i, bytes.size());
-        return v0::detail::load<std::uint64_t, std::endian::little>(bytes.data());
+        return coterie::detail::load<std::uint64_t, std::endian::little>(bytes.data());
     }
 
     static std::uint64_t last_word(std::string_view text) noexcept {
@@ -70722,7 +71279,7 @@ private:
 }
 
 // <coterie/trace/trace.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 using message_number = std::uint64_t;
 
@@ -70857,7 +71414,7 @@ public:
     [[nodiscard]] std::string name(node_id node) const {
         if (node < names_.size() && !names_[node].empty()) return names_[node];
         std::string name = "n";
-        v0::detail::append_decimal(name, node);
+        coterie::detail::append_decimal(name, node);
         return name;
     }
 
@@ -71004,7 +71561,7 @@ namespace coterie_deprecated {
 using coterie::trace::trace;
 }
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 using namespace ::coterie_deprecated;
 
@@ -71024,7 +71581,7 @@ using trace::trace_options;
 }
 
 // <coterie/sim/scenario_setup.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct scenario_setup {
     std::uint64_t seed = 0;
@@ -71053,7 +71610,7 @@ private:
     }
 };
 
-[[nodiscard]] constexpr std::expected<scenario_setup, script_error> parse_scenario_setup(
+[[nodiscard]] constexpr expected<scenario_setup, script_error> parse_scenario_setup(
     std::string_view text);
 
 struct scenario_result {
@@ -71130,7 +71687,7 @@ private:
 
 }
 
-constexpr std::expected<scenario_setup, script_error> parse_scenario_setup(std::string_view text) {
+constexpr expected<scenario_setup, script_error> parse_scenario_setup(std::string_view text) {
     scenario_setup setup;
     detail::setup_reader numbers(setup);
     const auto error = detail::for_each_line(
@@ -71138,14 +71695,14 @@ constexpr std::expected<scenario_setup, script_error> parse_scenario_setup(std::
             if (numbers.takes(words[0].text)) return numbers.read(words, line);
             return detail::add_fault(setup.faults, words, line, nullptr);
         });
-    if (error) return std::unexpected(*error);
+    if (error) return unexpected(*error);
     return setup;
 }
 
 }
 
 // <coterie/sim/shrink.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct shrink_options {
 
@@ -71344,7 +71901,7 @@ shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
 #include <cmath>
 
 // <coterie/trace/detail/label_space.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 struct point {
     double x = 0;
@@ -71452,7 +72009,7 @@ private:
 }
 
 // <coterie/trace/detail/svg_writer.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 struct svg_text {
     std::string_view text;
@@ -71470,12 +72027,12 @@ public:
 private:
     void put(std::string_view markup) { out_.append(markup); }
     void put(svg_text words) { append_xml(out_, words.text); }
-    void put(std::uint64_t number) { v0::detail::append_decimal(out_, number); }
+    void put(std::uint64_t number) { coterie::detail::append_decimal(out_, number); }
 
     void put(double x) {
         const auto tenths = static_cast<std::uint64_t>(std::lround(std::abs(x) * 10));
         if (x < 0 && tenths > 0) out_.push_back('-');
-        v0::detail::append_decimal(out_, tenths / 10);
+        coterie::detail::append_decimal(out_, tenths / 10);
         if (tenths % 10 == 0) return;
         out_.push_back('.');
         out_.push_back(static_cast<char>('0' + tenths % 10));
@@ -71487,14 +72044,14 @@ private:
 }
 
 // <coterie/trace/detail/time_text.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 constexpr void append_in_units(std::string& out, std::chrono::nanoseconds t, std::uint64_t unit,
                                unsigned places) {
     const auto count = static_cast<std::uint64_t>(t.count());
     if (t.count() < 0) out.push_back('-');
     const std::uint64_t size = t.count() < 0 ? -count : count;
-    v0::detail::append_decimal(out, size / unit);
+    coterie::detail::append_decimal(out, size / unit);
     if (places > 0) out.push_back('.');
     for (; places > 0; --places) {
         unit /= 10;
@@ -71509,7 +72066,7 @@ constexpr void append_seconds(std::string& out, std::chrono::nanoseconds t, unsi
 }
 
 // <coterie/trace/detail/time_axis.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 inline void append_time(std::string& out, std::chrono::nanoseconds t, std::chrono::nanoseconds like,
                         std::int64_t step) {
@@ -71696,7 +72253,7 @@ private:
 }
 
 // <coterie/trace/trace_clocks.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 class trace_sends {
 public:
@@ -71794,7 +72351,7 @@ inline std::uint32_t trace_clocks::merged_row(const place& own, std::size_t with
 }
 
 // <coterie/trace/trace_window.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 struct trace_window {
     steady_time from = steady_time::min();
@@ -71814,7 +72371,7 @@ struct trace_window {
 }
 
 // <coterie/trace/diagram_layout.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 struct diagram_options {
 
@@ -71880,7 +72437,7 @@ private:
         const auto goes = [&](std::size_t i) {
             const trace_event e = t[i];
             const std::uint64_t number = is_of_message(e.kind) ? e.message : i;
-            return is_ordinary(e.kind) && v0::detail::mix64(number) % stride != 0;
+            return is_ordinary(e.kind) && coterie::detail::mix64(number) % stride != 0;
         };
         events.erase(std::remove_if(events.begin(), events.end(), goes), events.end());
     }
@@ -72096,7 +72653,7 @@ private:
 }
 
 // <coterie/trace/trace_text.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 void append_text(std::string& out, const trace& t, const trace_window& part = {});
 
@@ -72111,7 +72668,7 @@ namespace detail {
 inline void append_deed(std::string& out, const trace_event& e) {
     if (is_of_message(e.kind)) {
         out.push_back('#');
-        v0::detail::append_decimal(out, e.message);
+        coterie::detail::append_decimal(out, e.message);
     } else if (e.kind != trace_kind::note) {
         out.append(describe(e.kind));
         if (!e.text.empty()) out.push_back(':');
@@ -72178,7 +72735,7 @@ inline void append_text(std::string& out, const trace& t, const trace_window& pa
     const detail::log_columns widths(t, part);
     if (t.dropped() > 0) {
         out.append("  (events before these, not kept: ");
-        v0::detail::append_decimal(out, t.dropped());
+        coterie::detail::append_decimal(out, t.dropped());
         out.append(")\n");
     }
     for (const trace_event& e : t) {
@@ -72189,7 +72746,7 @@ inline void append_text(std::string& out, const trace& t, const trace_window& pa
 }
 
 // <coterie/trace/detail/diagram_canvas.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 [[nodiscard]] inline std::string time_text(steady_time t) {
     std::string text;
@@ -72256,7 +72813,7 @@ struct diagram_canvas {
 }
 
 // <coterie/trace/detail/diagram_arrows.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 inline void draw_head(diagram_canvas& canvas, point tip, point d) {
     constexpr double length = 8, half = 3.2;
@@ -72372,7 +72929,7 @@ private:
 }
 
 // <coterie/trace/detail/diagram_divisions.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 class diagram_divisions {
 public:
@@ -72477,7 +73034,7 @@ private:
 }
 
 // <coterie/trace/detail/diagram_lanes.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 enum class lane_state : std::uint8_t {
     absent,
@@ -72574,7 +73131,7 @@ private:
 }
 
 // <coterie/trace/detail/diagram_marks.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 inline void draw_sign(diagram_canvas& canvas, trace_kind kind, point p) {
     const auto circle = [&](std::string_view style, double r) {
@@ -72700,7 +73257,7 @@ private:
 }
 
 // <coterie/trace/detail/diagram_legend.hpp>
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 class diagram_legend {
 public:
@@ -72816,7 +73373,7 @@ private:
 }
 
 // <coterie/trace/space_time_diagram.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 void append_svg(std::string& out, const trace& t, const diagram_options& options = {});
 
@@ -72861,7 +73418,7 @@ svg{fill:#e6edf3}.bg{fill:#0d1117}.dim{fill:#9198a1}.grid{stroke:#262c34}.lane{s
     std::string text;
     const auto count = [&text](std::uint64_t n, const char* what) {
         if (!text.empty()) text += ", ";
-        v0::detail::append_decimal(text, n);
+        coterie::detail::append_decimal(text, n);
         text += what;
         if (n != 1) text += 's';
     };
@@ -72869,7 +73426,7 @@ svg{fill:#e6edf3}.bg{fill:#0d1117}.dim{fill:#9198a1}.grid{stroke:#262c34}.lane{s
     count(canvas.at.choice.in_part, " event");
     if (canvas.at.choice.stride > 1) {
         text += "; drawn: about one message and note of ";
-        v0::detail::append_decimal(text, canvas.at.choice.stride);
+        coterie::detail::append_decimal(text, canvas.at.choice.stride);
     }
     if (canvas.source.dropped() > 0) count(canvas.source.dropped(), " earlier one");
     if (canvas.source.dropped() > 0) text += " not kept";
@@ -72941,7 +73498,7 @@ inline void append_svg(std::string& out, const trace& t, const diagram_options& 
 #if defined(COTERIE_WITH_SIM)
 
 // <coterie/sim/explore.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct seed_range {
     std::uint64_t first = 1;
@@ -72985,10 +73542,10 @@ template <scenario S>
                                   const explore_options& options = {});
 
 template <scenario S>
-[[nodiscard]] std::expected<scenario_result, script_error> replay(
-    const S& s, std::string_view setup, trace::trace* recorder = nullptr) {
+[[nodiscard]] expected<scenario_result, script_error> replay(const S& s, std::string_view setup,
+                                                             trace::trace* recorder = nullptr) {
     const auto parsed = parse_scenario_setup(setup);
-    if (!parsed.has_value()) return std::unexpected(parsed.error());
+    if (!parsed.has_value()) return unexpected(parsed.error());
     return s.run(*parsed, recorder);
 }
 
@@ -73013,8 +73570,8 @@ struct nondeterminism {
 };
 
 template <scenario S>
-[[nodiscard]] std::expected<scenario_result, nondeterminism> check_determinism(const S& s,
-                                                                               std::uint64_t seed);
+[[nodiscard]] expected<scenario_result, nondeterminism> check_determinism(const S& s,
+                                                                          std::uint64_t seed);
 
 namespace detail {
 
@@ -73219,19 +73776,19 @@ exploration explore(const S& s, seed_range seeds, const explore_options& options
 }
 
 template <scenario S>
-std::expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
+expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
     trace::trace traces[2];
     nondeterminism n{.first = s.run(s.setup(seed), &traces[0]),
                      .second = s.run(s.setup(seed), &traces[1])};
     if (n.first == n.second) return n.first;
     detail::find_difference(traces[0], traces[1], n);
-    return std::unexpected(std::move(n));
+    return unexpected(std::move(n));
 }
 
 }
 
 // <coterie/sim/fault_points.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 template <class F>
 concept fault_point_source = requires(std::remove_reference_t<F>& faults, std::string_view name) {
@@ -73300,7 +73857,7 @@ private:
 }
 
 // <coterie/sim/detail/anchor.hpp>
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 class anchored_base;
 
@@ -73377,7 +73934,7 @@ inline void anchor::release() noexcept {
 }
 
 // <coterie/sim/detail/message_text.hpp>
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 template <class M>
 concept byte_message = requires(M& m) {
@@ -73435,7 +73992,7 @@ std::string describe_message(const M& m) {
 }
 
 // <coterie/sim/detail/slot_table.hpp>
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 template <class T>
 class slot_table {
@@ -73472,7 +74029,7 @@ private:
 }
 
 // <coterie/sim/task.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 namespace detail {
 
@@ -73605,7 +74162,7 @@ struct task_promise<void> : task_promise_base {
 }
 
 // <coterie/sim/detail/world_events.hpp>
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 class event_target {
 public:
@@ -73735,7 +74292,7 @@ private:
 }
 
 // <coterie/sim/node.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 class world;
 
@@ -73814,7 +74371,7 @@ public:
         return sleep_until(saturating_add(now(), d));
     }
 
-    void sync(std::string_view file, callback<void(std::expected<void, file_errc>)> done);
+    void sync(std::string_view file, callback<void(expected<void, file_errc>)> done);
 
     void note(std::string_view text);
 
@@ -74029,7 +74586,7 @@ inline bool node::defer(detail::event_target& target, std::uint64_t token) {
     return true;
 }
 
-inline void node::sync(std::string_view file, callback<void(std::expected<void, file_errc>)> done) {
+inline void node::sync(std::string_view file, callback<void(expected<void, file_errc>)> done) {
     after(disk_.draw_sync_time(),
           [this, file = std::string(file), up_to = disk_.position(file),
            done = std::move(done)]() mutable { done(disk_.sync_now(file, up_to)); });
@@ -74040,7 +74597,7 @@ inline void node::note(std::string_view text) { events_->tell(trace::trace_kind:
 }
 
 // <coterie/sim/world.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 namespace detail {
 
@@ -74455,7 +75012,7 @@ inline void world::tell_links() {
 }
 
 // <coterie/sim/network.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 template <class Message>
 struct envelope {
@@ -74859,7 +75416,7 @@ private:
 }
 
 // <coterie/sim/protocol_host.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 template <class Record>
 class journal {
@@ -75024,7 +75581,7 @@ private:
 }
 
 // <coterie/sim/host.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 struct host_limits {
 
@@ -75147,9 +75704,9 @@ private:
     void send_in_stream(trace::node_id to, packet p);
     void wait_for_room(trace::node_id to);
     void set_alarm(std::optional<steady_time> when) override;
-    std::expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
+    expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
-                     callback<void(const std::expected<void, record_log_error>&)> done) override;
+                     callback<void(const expected<void, record_log_error>&)> done) override;
     void on_storage_failure(const record_log_error& error) override {
 
         if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
@@ -75210,7 +75767,7 @@ void host::start(Run run) {
 #ifdef __cpp_exceptions
     try {
         run();
-    } catch (const std::bad_expected_access<host_error>&) {
+    } catch (const bad_expected_access<host_error>&) {
         if (!finds_no_room_) throw;
     }
 #else
@@ -75306,7 +75863,7 @@ inline void host::set_alarm(std::optional<steady_time> when) {
     if (when.has_value()) alarm_ = self_.at(*when, [this] { on_alarm(); });
 }
 
-inline std::expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
+inline expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
 
     constexpr std::uint64_t around = 64 << 10;
     const std::uint64_t largest =
@@ -75319,12 +75876,12 @@ inline std::expected<any_record_log*, host_error> host::open_log(const std::stri
                                {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
     if (log.has_value()) return new record_log_on<disk>(*std::move(log));
     if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
-    return std::unexpected(storage_error(log.error()));
+    return unexpected(storage_error(log.error()));
 }
 
 inline void host::write_group(group_commit& group,
-                              callback<void(const std::expected<void, record_log_error>&)> done) {
-    std::expected<void, record_log_error> written = group.write();
+                              callback<void(const expected<void, record_log_error>&)> done) {
+    expected<void, record_log_error> written = group.write();
     writes_[&group] =
         self_.after(self_.disk().draw_sync_time(),
                     [&group, written = std::move(written), done = std::move(done)]() mutable {
@@ -75337,7 +75894,7 @@ inline void host::write_group(group_commit& group,
 #include <set>
 
 // <coterie/sim/nemesis.hpp>
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 class nemesis {
 public:
@@ -75577,7 +76134,7 @@ inline void run_script(world& w, fault_script script) {
 #if defined(COTERIE_WITH_TRACE)
 
 // <coterie/trace/shiviz.hpp>
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 void append_shiviz(std::string& out, const trace& t);
 
@@ -75602,7 +76159,7 @@ inline std::string host_name(std::string_view name, std::uint64_t number,
     });
     while (std::find(taken.begin(), taken.end(), host) != taken.end()) {
         host.push_back('.');
-        v0::detail::append_decimal(host, number);
+        coterie::detail::append_decimal(host, number);
     }
     return host;
 }
@@ -75671,7 +76228,7 @@ private:
     void append_counter(std::string_view host, std::uint32_t count) {
         append_json(out_, host);
         out_.push_back(':');
-        v0::detail::append_decimal(out_, count);
+        coterie::detail::append_decimal(out_, count);
     }
 
     void append_deed_of(const trace_event& e) {

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSL-1.0
 """Writes the tables of docs/errors.md, between the lines `<!-- errors -->` and `<!-- end of errors -->`.
 
-They list each public enum that a std::expected returns as its error, or whose name ends in "errc", or that the first
+They list each public enum that an `expected` returns as its error, or whose name ends in "errc", or that the first
 line names after "errors". The comment of each value gives the cause, and after "To do:" the remedy. The message is what
 describe() returns.
 
@@ -49,7 +49,7 @@ def rows_of(header: str, wanted: set[str]) -> collections.abc.Iterator[str]:
 
 def tables(more: list[str]) -> str:
     text = "".join((headers.LIBRARY / header).read_text() for header in headers.all_headers())
-    wanted = {*re.findall(r"std::expected<[^;{]*?, (?:\w+::)*(\w+)>", text), *more}
+    wanted = {*re.findall(r"\bexpected<[^;{]*?, (?:\w+::)*(\w+)>", text), *more}
     modules: dict[str, str] = collections.defaultdict(str)
     for header in headers.all_headers():
         if not headers.is_internal(header):

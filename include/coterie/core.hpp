@@ -16,6 +16,7 @@
 #include <coterie/core/decode_error.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/filtered_clock.hpp>

@@ -53,7 +53,7 @@ class Natvis(unittest.TestCase):
     def declaring(self, name):
         """The header that declares a type; the name is that of natvis, as coterie::v0::id::ulid."""
         scope, _, own = name.removesuffix("<*>").rpartition("::")
-        scope = scope.replace("coterie::v0", "coterie::inline v0")
+        scope = scope.replace("coterie::v0", "coterie::inline COTERIE_DETAIL_ABI")
         spaces = {scope, scope.removesuffix("::detail")}  # detail may be opened within
         for header in headers.all_headers():
             text = (headers.LIBRARY / header).read_text()

@@ -366,7 +366,7 @@ class CoteriePrinters(gdb.printing.PrettyPrinter):
         self.by_name = {printer.name: printer for printer in self.subprinters}
 
     def __call__(self, value):
-        name = re.match(r"coterie::(?:v\d+::)?([\w:]+)", str(value.type.strip_typedefs().unqualified()))
+        name = re.match(r"coterie::(?:v\d\w*::)?([\w:]+)", str(value.type.strip_typedefs().unqualified()))
         printer = self.by_name.get(name[1]) if name else None
         return PRINTERS[printer.name](value) if printer and printer.enabled else None
 

@@ -35,7 +35,7 @@
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/hosted.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 template <packet_seal Seal>
 class basic_asio_host;
@@ -118,4 +118,4 @@ private:
     hosted<P>* target_;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

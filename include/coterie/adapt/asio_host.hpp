@@ -26,7 +26,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
@@ -74,6 +73,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
@@ -85,7 +85,7 @@
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A node on real sockets, whose packets are protected by a `Seal`. Without a key, use `asio_host`.
 ///
@@ -99,7 +99,7 @@ public:
     using executor_type = detail::strand;
 
     /// Opens a node: binds its sockets and begins to listen. Errors: asio_host_errc, with the wrong value.
-    static std::expected<std::unique_ptr<basic_asio_host>, asio_host_error> open(
+    static expected<std::unique_ptr<basic_asio_host>, asio_host_error> open(
         asio::io_context& io, asio_host_options options, Seal seal = Seal());
     ~basic_asio_host() override;
 
@@ -189,9 +189,9 @@ private:
     void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
                   std::string_view label) override;
     void set_alarm(std::optional<steady_time> when) override;
-    std::expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
+    expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
-                     callback<void(const std::expected<void, record_log_error>&)> done) override;
+                     callback<void(const expected<void, record_log_error>&)> done) override;
     void on_storage_failure(const record_log_error& /*error*/) override { close_on_failure(); }
     void on_protocol_failure() override { close_on_failure(); }
     // An exception must not pass through the handlers of the sockets, which would then never read again.
@@ -262,9 +262,9 @@ using asio_host = basic_asio_host<unsealed>;
 
 template <packet_seal Seal>
 auto basic_asio_host<Seal>::open(asio::io_context& io, asio_host_options options, Seal seal)
-    -> std::expected<std::unique_ptr<basic_asio_host>, asio_host_error> {
+    -> expected<std::unique_ptr<basic_asio_host>, asio_host_error> {
     const auto fail = [](asio_host_errc code, std::string detail) {
-        return std::unexpected(asio_host_error{code, std::move(detail)});
+        return unexpected(asio_host_error{code, std::move(detail)});
     };
     if (const auto bad = detail::find_bad_option(options); bad.text != nullptr)
         return fail(asio_host_errc::bad_option, std::string(bad.within) + bad.text + bad.value);
@@ -469,7 +469,7 @@ network_status basic_asio_host<Seal>::network() const {
 // --- details: records ------------------------------------------------------------------------------
 
 template <packet_seal Seal>
-std::expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
+expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
     const std::string& protocol_name) {
     asio_host_options& options = network_.options();
     if (!disk_.has_value()) disk_.emplace(options.disk_threads);
@@ -481,12 +481,12 @@ std::expected<any_record_log*, host_error> basic_asio_host<Seal>::open_log(
 
 template <packet_seal Seal>
 void basic_asio_host<Seal>::write_group(
-    group_commit& group, callback<void(const std::expected<void, record_log_error>&)> done) {
+    group_commit& group, callback<void(const expected<void, record_log_error>&)> done) {
     if (is_closed_) return;
     if (writes_++ == 0) writing_.emplace(network_.on());
     asio::post(*disk_,
                [&group, life = life_, on = network_.on(), done = std::move(done)]() mutable {
-                   std::expected<void, record_log_error> result = detail::write_and_sync(group);
+                   expected<void, record_log_error> result = detail::write_and_sync(group);
                    asio::post(on, [life = std::move(life), done = std::move(done),
                                    result = std::move(result)]() mutable {
                        basic_asio_host* const self = life->self;
@@ -561,4 +561,4 @@ void basic_asio_host<Seal>::close() {
     if (life_->self != nullptr) set_alarm(now());
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

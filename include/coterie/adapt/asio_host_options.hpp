@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -17,6 +16,7 @@
 #include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/tls_context.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/host_traits.hpp>
@@ -25,10 +25,10 @@
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A function that opens the log of a protocol and returns it, made by `new`.
-using log_opener = std::function<std::expected<any_record_log*, host_error>(const std::string&)>;
+using log_opener = std::function<expected<any_record_log*, host_error>(const std::string&)>;
 
 /// Options of a node on sockets. Addresses are "host:port".
 ///
@@ -246,4 +246,4 @@ inline const char* asio_host_options::find_bad() const noexcept {
     return detail::find_bad_option(*this).text;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -4,7 +4,7 @@
 // Retries in an Asio coroutine. The backoff waits on a timer of the coroutine's executor, and blocks no thread.
 //
 //   const auto page = co_await adapt::async_retry_on<std::system_error>(policy, [&] { return get(url); });
-//   const auto user = co_await adapt::async_retry(policy, [&] { return find(id); }, classify);   // std::expected
+//   const auto user = co_await adapt::async_retry(policy, [&] { return find(id); }, classify);   // expected
 //
 // Asio's per-operation cancellation reaches the attempt in flight or the backoff. The call then throws Asio's
 // system_error with `operation_aborted`, as any other co_await does. A cancelled attempt is not retried. The gates
@@ -15,7 +15,6 @@
 // inside a co_await expression. With that compiler, capture by reference, or store the lambda in a variable first.
 
 #include <exception>
-#include <expected>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -49,9 +48,10 @@
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/detail/call_result.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The error of an attempt in a coroutine. It is empty if the attempt was cancelled.
 template <class E>
@@ -59,9 +59,9 @@ struct unless_cancelled {
     std::optional<E> error;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class E>
 struct error_hook<adapt::detail::unless_cancelled<E>> {
@@ -71,9 +71,9 @@ struct error_hook<adapt::detail::unless_cancelled<E>> {
     }
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 namespace detail {
 
@@ -83,7 +83,7 @@ using awaited = attempt_result<Operation>::value_type;
 
 template <class Result>
 using cancellable =
-    std::expected<typename Result::value_type, unless_cancelled<typename Result::error_type>>;
+    expected<typename Result::value_type, unless_cancelled<typename Result::error_type>>;
 
 inline bool is_cancelled(const auto& state) {
     return state.cancelled() != asio::cancellation_type::none;
@@ -129,34 +129,35 @@ asio::awaitable<cancellable<awaited<Operation>>> attempt_unless_cancelled(Operat
     } else if (thrown) {
         std::rethrow_exception(thrown);
     }
-    co_return std::unexpected(std::move(failed));
+    co_return unexpected(std::move(failed));
 }
 
 /// Makes one attempt, and turns an exception of type `Error` into a value. `last` keeps the exception.
 template <class Error, class Operation>
-asio::awaitable<std::expected<awaited<Operation>, Error>> attempt_catching(
-    Operation& operation, retry::attempt a, std::exception_ptr& last) {
+asio::awaitable<expected<awaited<Operation>, Error>> attempt_catching(Operation& operation,
+                                                                      retry::attempt a,
+                                                                      std::exception_ptr& last) {
     try {
         if constexpr (std::is_void_v<awaited<Operation>>) {
             co_await detail::start_attempt(operation, a);
-            co_return std::expected<void, Error>();
+            co_return expected<void, Error>();
         } else {
             co_return co_await detail::start_attempt(operation, a);
         }
     } catch (...) {
         last = std::current_exception();
-        co_return std::unexpected(Error::current());
+        co_return unexpected(Error::current());
     }
 }
 
 }  // namespace detail
 
-/// Awaits an operation that gives a std::expected, and retries it as the policy says.
+/// Awaits an operation that gives a expected, and retries it as the policy says.
 ///
-/// `operation` takes a retry::attempt or nothing, and returns an `asio::awaitable<std::expected<T, E>>`. `classify`
+/// `operation` takes a retry::attempt or nothing, and returns an `asio::awaitable<expected<T, E>>`. `classify`
 /// returns the retry::failure of an `E`, or is one class for all errors. The coroutine owns its arguments.
 ///
-/// Returns: what retry::pipeline::call() returns, `std::expected<T, retry_error<gate_error<E>>>`. Errors: throws
+/// Returns: what retry::pipeline::call() returns, `expected<T, retry_error<gate_error<E>>>`. Errors: throws
 /// `operation_aborted` if it is cancelled. An exception of the operation ends the call and passes through.
 template <retry::backoff_policy Backoff, class Operation, class Classify,
           class Options = retry_options<>>
@@ -189,8 +190,8 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
     auto& [last, reason, attempts, may_be_done] = result.error();
     retry::gate_error<error> plain{last.error ? std::move(last.error->error) : std::nullopt,
                                    last.refused_by};
-    co_return std::unexpected(retry::retry_error<retry::gate_error<error>>{std::move(plain), reason,
-                                                                           attempts, may_be_done});
+    co_return unexpected(retry::retry_error<retry::gate_error<error>>{std::move(plain), reason,
+                                                                      attempts, may_be_done});
 }
 
 /// Awaits an operation, and retries it if it throws one of `Exceptions`.
@@ -212,4 +213,4 @@ template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
     co_return detail::value_or_throw(result, last);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -15,7 +15,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <string>
@@ -48,10 +47,11 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Where a server of keys listens, and the limits for its clients.
 struct store_server_options {
@@ -104,7 +104,7 @@ public:
     using executor_type = detail::strand;
 
     /// Opens the server: binds its address. Errors: bad_option, open_network, cannot_bind.
-    static std::expected<std::unique_ptr<store_server>, asio_host_error> open(
+    static expected<std::unique_ptr<store_server>, asio_host_error> open(
         const executor_type& on, store_server_options options = {}, chosen_seal seal = {});
     store_server(const store_server&) = delete;
     store_server& operator=(const store_server&) = delete;
@@ -197,9 +197,9 @@ private:
 
 inline auto store_server::open(const executor_type& on, store_server_options options,
                                chosen_seal seal)
-    -> std::expected<std::unique_ptr<store_server>, asio_host_error> {
+    -> expected<std::unique_ptr<store_server>, asio_host_error> {
     const auto fail = [](asio_host_errc code, std::string detail) {
-        return std::unexpected(asio_host_error{code, std::move(detail)});
+        return unexpected(asio_host_error{code, std::move(detail)});
     };
     const auto at = detail::parse_endpoint(options.listen);
     if (!at.has_value())
@@ -364,4 +364,4 @@ inline void store_server::send(clients::iterator to, std::uint64_t number,
     end(to);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

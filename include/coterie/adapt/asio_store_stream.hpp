@@ -42,7 +42,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// How long the two ends of a connection wait for each other. Both should have the same.
 struct store_stream_times {
@@ -280,4 +280,4 @@ private:
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

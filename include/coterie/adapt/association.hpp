@@ -11,7 +11,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -20,10 +19,11 @@
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/replay_window.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The two ends of a link, as one of them sees it.
 struct link_ends {
@@ -70,15 +70,15 @@ public:
 
     /// Appends the packet of a payload. Errors: those of the seal; then nothing is appended. Requires: is_some().
     template <packet_seal Seal>
-    std::expected<void, session_errc> seal(const Seal& policy, std::span<const std::byte> payload,
-                                           std::vector<std::byte>& packet);
+    expected<void, session_errc> seal(const Seal& policy, std::span<const std::byte> payload,
+                                      std::vector<std::byte>& packet);
 
     /// Returns the payload of a packet with this id: a part of the packet, or of `buffer`. Errors: repeated, and those
     /// of the seal. Requires: is_some(), packet.size() >= header_size + Seal::overhead.
     template <packet_seal Seal>
-    std::expected<std::span<const std::byte>, session_errc> open(const Seal& policy,
-                                                                 std::span<const std::byte> packet,
-                                                                 std::vector<std::byte>& buffer);
+    expected<std::span<const std::byte>, session_errc> open(const Seal& policy,
+                                                            std::span<const std::byte> packet,
+                                                            std::vector<std::byte>& buffer);
 
 private:
     static seal_number number_of(const challenge& senders, std::uint64_t sequence) noexcept;
@@ -120,9 +120,9 @@ inline association::association(const link_ends& ends, const challenge& own, con
 }
 
 template <packet_seal Seal>
-std::expected<void, session_errc> association::seal(const Seal& policy,
-                                                    std::span<const std::byte> payload,
-                                                    std::vector<std::byte>& packet) {
+expected<void, session_errc> association::seal(const Seal& policy,
+                                               std::span<const std::byte> payload,
+                                               std::vector<std::byte>& packet) {
     const std::size_t begin = packet.size();
     std::array<std::byte, header_size> header{static_cast<std::byte>(packet_type::payload)};
     coterie::detail::store<std::endian::little>(id_, header.data() + 1);
@@ -141,11 +141,11 @@ std::expected<void, session_errc> association::seal(const Seal& policy,
 }
 
 template <packet_seal Seal>
-std::expected<std::span<const std::byte>, session_errc> association::open(
+expected<std::span<const std::byte>, session_errc> association::open(
     const Seal& policy, std::span<const std::byte> packet, std::vector<std::byte>& buffer) {
     const auto sequence =
         coterie::detail::load<std::uint64_t, std::endian::little>(packet.data() + 9);
-    if (!is_due(sequence)) return std::unexpected(session_errc::repeated);
+    if (!is_due(sequence)) return unexpected(session_errc::repeated);
     const auto payload = policy.open(number_of(peers_, sequence), agreed_opening_,
                                      packet.subspan(header_size), buffer);
     if (!payload) return payload;
@@ -162,4 +162,4 @@ inline seal_number association::number_of(const challenge& senders,
     return number;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 namespace detail {
 
@@ -69,4 +69,4 @@ inline constexpr auto base64_values = [] {
     return bytes;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -9,7 +9,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A steady clock that counts the time while the machine is suspended.
 ///
@@ -28,4 +28,4 @@ struct boottime_clock {
 
 static_assert(monotonic_clock<boottime_clock>);
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -8,15 +8,15 @@
 //   if (auto keys = key_ring::parse(text)) seal = chosen_seal::with<sodium_seal>(*std::move(keys));
 
 #include <cstddef>
-#include <expected>
 #include <memory>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include <coterie/adapt/packet_seal.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A seal that is chosen while the program runs. All copies share its keys.
 ///
@@ -41,14 +41,14 @@ public:
     [[nodiscard]] bool has_key() const noexcept { return seal_ != nullptr; }
 
     /// The functions of `packet_seal`.
-    [[nodiscard]] std::expected<void, session_errc> seal(const seal_number& number,
-                                                         std::span<const std::byte> agreed,
-                                                         std::span<std::byte> packet) const {
+    [[nodiscard]] expected<void, session_errc> seal(const seal_number& number,
+                                                    std::span<const std::byte> agreed,
+                                                    std::span<std::byte> packet) const {
         return seal_ == nullptr ? close(unsealed(), number, agreed, packet)
                                 : seal_->seal(number, agreed, packet);
     }
     /// \copydoc seal
-    [[nodiscard]] std::expected<std::span<const std::byte>, session_errc> open(
+    [[nodiscard]] expected<std::span<const std::byte>, session_errc> open(
         const seal_number& number, std::span<const std::byte> agreed,
         std::span<const std::byte> packet, std::vector<std::byte>& buffer) const {
         return seal_ == nullptr ? open(unsealed(), number, agreed, packet, buffer)
@@ -61,10 +61,9 @@ private:
         any_seal(const any_seal&) = delete;
         any_seal& operator=(const any_seal&) = delete;
         virtual ~any_seal() = default;
-        virtual std::expected<void, session_errc> seal(const seal_number&,
-                                                       std::span<const std::byte>,
-                                                       std::span<std::byte>) const = 0;
-        virtual std::expected<std::span<const std::byte>, session_errc> open(
+        virtual expected<void, session_errc> seal(const seal_number&, std::span<const std::byte>,
+                                                  std::span<std::byte>) const = 0;
+        virtual expected<std::span<const std::byte>, session_errc> open(
             const seal_number&, std::span<const std::byte>, std::span<const std::byte>,
             std::vector<std::byte>&) const = 0;
     };
@@ -72,12 +71,12 @@ private:
     template <class Seal, class Keys>
     struct keyed final : any_seal {
         explicit keyed(Keys k) : keys(std::move(k)), own(keys) {}
-        std::expected<void, session_errc> seal(const seal_number& number,
-                                               std::span<const std::byte> agreed,
-                                               std::span<std::byte> packet) const override {
+        expected<void, session_errc> seal(const seal_number& number,
+                                          std::span<const std::byte> agreed,
+                                          std::span<std::byte> packet) const override {
             return close(own, number, agreed, packet);
         }
-        std::expected<std::span<const std::byte>, session_errc> open(
+        expected<std::span<const std::byte>, session_errc> open(
             const seal_number& number, std::span<const std::byte> agreed,
             std::span<const std::byte> packet, std::vector<std::byte>& buffer) const override {
             return chosen_seal::open(own, number, agreed, packet, buffer);
@@ -88,13 +87,13 @@ private:
     };
 
     template <class Seal>
-    static std::expected<void, session_errc> close(const Seal& by, const seal_number& number,
-                                                   std::span<const std::byte> agreed,
-                                                   std::span<std::byte> packet) {
+    static expected<void, session_errc> close(const Seal& by, const seal_number& number,
+                                              std::span<const std::byte> agreed,
+                                              std::span<std::byte> packet) {
         return by.seal(number, agreed, packet.first(packet.size() - overhead + Seal::overhead));
     }
     template <class Seal>
-    static std::expected<std::span<const std::byte>, session_errc> open(
+    static expected<std::span<const std::byte>, session_errc> open(
         const Seal& by, const seal_number& number, std::span<const std::byte> agreed,
         std::span<const std::byte> packet, std::vector<std::byte>& buffer) {
         return by.open(number, agreed, packet.first(packet.size() - overhead + Seal::overhead),
@@ -104,4 +103,4 @@ private:
     std::shared_ptr<const any_seal> seal_;  // null: unsealed
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

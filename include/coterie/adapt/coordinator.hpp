@@ -18,7 +18,6 @@
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -39,11 +38,12 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/id/lease.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 class coordinator;
 
@@ -86,7 +86,7 @@ public:
     }
     /// Gives it back, and waits until others may have it. Errors: no_lease if it was lost or given back before;
     /// in_handler if a handler of the coordinator calls it: then it is given back without waiting.
-    std::expected<void, coordination::store_errc> release();
+    expected<void, coordination::store_errc> release();
 
 private:
     friend coordinator;
@@ -122,7 +122,7 @@ class coordinator {
 public:
     using errc = coordination::store_errc;
     template <class T>
-    using result = std::expected<T, errc>;
+    using result = expected<T, errc>;
     using event = coordination::client_event;
 
     /// Requires: options.find_bad() == nullptr. `servers` may be empty if the link needs none.
@@ -221,9 +221,9 @@ private:
     static void note(state& s, const event& e);
     static result<std::uint64_t> revision_of(const event& e);
     [[nodiscard]] static errc error_of(const event& e);
-    [[nodiscard]] static std::unexpected<errc> fail(errc error) {
+    [[nodiscard]] static unexpected<errc> fail(errc error) {
         last_reason().clear();
-        return std::unexpected(error);
+        return unexpected(error);
     }
     COTERIE_DETAIL_PROCESS_WIDE static std::string& last_reason() {
         thread_local std::string text;
@@ -259,7 +259,7 @@ inline steady_time holding::held_until() const noexcept {
     return steady_time(std::chrono::nanoseconds(in_->held_until.load(std::memory_order_acquire)));
 }
 
-inline std::expected<void, coordination::store_errc> holding::release() {
+inline expected<void, coordination::store_errc> holding::release() {
     coordinator* const in = leave();
     if (in == nullptr) return coordinator::fail(coordination::store_errc::no_lease);
     if (in->thread_->is_here()) {
@@ -268,7 +268,7 @@ inline std::expected<void, coordination::store_errc> holding::release() {
     }
     const coordination::client_event e = in->end_and_wait(state_->number);
     if (e.what == coordination::client_event::released) return {};
-    return std::unexpected(coordinator::error_of(e));
+    return unexpected(coordinator::error_of(e));
 }
 
 // --- details: coordinator --------------------------------------------------------------------------
@@ -400,7 +400,7 @@ inline auto coordinator::error_of(const event& e) -> errc {
 
 inline auto coordinator::revision_of(const event& e) -> result<std::uint64_t> {
     if (e.what == event::committed) return e.revision;
-    return std::unexpected(error_of(e));
+    return unexpected(error_of(e));
 }
 
 /// Keeps what the holder looks at as the events say.
@@ -434,7 +434,7 @@ auto coordinator::acquire(Begin&& f, const std::stop_token& stop) -> result<hold
         e = told->wait();
     }
     if (e.what == event_kind::acquired) return holding(life_, std::move(held));
-    return std::unexpected(error_of(e));
+    return unexpected(error_of(e));
 }
 
 inline auto coordinator::lock_all(std::vector<std::string> names,
@@ -461,7 +461,7 @@ inline auto coordinator::read(coordination::key_range keys)
     event e = ask(
         [&](client& c, steady_time now, output& out) { return c.read(std::move(keys), now, out); });
     if (e.what == event::listed) return std::move(e.keys);
-    return std::unexpected(error_of(e));
+    return unexpected(error_of(e));
 }
 
 inline auto coordinator::commit(coordination::transaction t) -> result<std::uint64_t> {
@@ -498,4 +498,4 @@ inline holding coordinator::keep(std::string key, std::string value) {
     return {life_, std::move(held)};
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -17,7 +17,7 @@
 
 #include <coterie/adapt/detail/error_category.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Returns the std::error_code of an error enum of the library, or of an error struct that holds one.
 ///
@@ -38,16 +38,16 @@ template <class E>
     }
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI
 
 // --- details ---------------------------------------------------------------------------------------
 
 // std::error_code finds make_error_code only in the namespace of the error type.
 // NOLINTBEGIN(bugprone-macro-parentheses): the arguments are parts of qualified names
 #define COTERIE_DETAIL_ERROR(declaration, space, type)                   \
-    namespace coterie::inline v0 space {                                 \
+    namespace coterie::inline COTERIE_DETAIL_ABI space {                 \
     declaration;                                                         \
-    using coterie::v0::make_error_code;                                  \
+    using coterie::COTERIE_DETAIL_ABI::make_error_code;                  \
     }                                                                    \
     template <>                                                          \
     struct coterie::detail::error_traits<coterie space::type> {          \

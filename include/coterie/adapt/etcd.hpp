@@ -29,7 +29,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The user, the TLS files and the limits for a connection to etcd.
 struct etcd_options {
@@ -121,4 +121,4 @@ void basic_etcd_link<Transport>::open(callback<void(message&&)> on_answer) {
         [this](const message& answer) { on_answer_(message(answer)); });
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -24,10 +23,11 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Why the etcd client refuses a message.
 enum class etcd_protocol_errc : std::uint8_t {
@@ -86,8 +86,8 @@ public:
 
     /// The functions of `protocol`.
     static void start(steady_time /*now*/, output& /*out*/) {}
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
 
@@ -126,9 +126,9 @@ inline void etcd_protocol::fail_over(const std::string& server, steady_time now,
 }
 
 inline auto etcd_protocol::receive(const std::string& /*from*/, const message& m, steady_time now,
-                                   output& out) -> std::expected<void, error> {
+                                   output& out) -> expected<void, error> {
     const detail::etcd_context c = context(now, out);
-    if (!calls_.receive(m, c)) return std::unexpected(error::unknown_number);
+    if (!calls_.receive(m, c)) return unexpected(error::unknown_number);
     pass_on(c);
     return {};
 }
@@ -158,4 +158,4 @@ inline void etcd_protocol::pass_on(const detail::etcd_context& c) {
     calls_.send_waiting(c);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

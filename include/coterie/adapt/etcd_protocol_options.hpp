@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of the etcd client.
 struct etcd_protocol_options {
@@ -51,4 +51,4 @@ struct etcd_protocol_options {
     }
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -29,7 +29,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// An HTTP request to etcd, by POST.
 struct etcd_call {
@@ -296,4 +296,4 @@ inline bool etcd_wants_login(std::string_view text) {
     return detail::etcd_error_in(detail::parse_json(text)).cause == detail::etcd_cause::old_token;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

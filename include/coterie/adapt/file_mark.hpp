@@ -26,7 +26,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -37,9 +36,10 @@
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The format in which a `file_mark` writes. It reads both.
 enum class mark_format : std::uint8_t {
@@ -65,13 +65,13 @@ public:
     /// Creates the file of a new worker id, and returns when it is on disk. `load` then returns the minimum.
     ///
     /// Errors: exists if there is something of that name; store_failed if it cannot be written or synced.
-    [[nodiscard]] static std::expected<file_mark, mark_errc> create(std::string path);
+    [[nodiscard]] static expected<file_mark, mark_errc> create(std::string path);
 
     /// Returns the stored mark, or the minimum if nothing was stored since `create`.
-    [[nodiscard]] std::expected<sys_milliseconds, mark_errc> load() const;
+    [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const;
 
     /// Stores a mark. Returns when it is on disk.
-    [[nodiscard]] std::expected<void, mark_errc> store(sys_milliseconds t) const;
+    [[nodiscard]] expected<void, mark_errc> store(sys_milliseconds t) const;
 
     /// Returns the path of the file.
     [[nodiscard]] const std::string& path() const noexcept { return path_; }
@@ -161,28 +161,27 @@ inline std::string mark_text(sys_milliseconds t, mark_format format = mark_forma
 
 }  // namespace detail
 
-inline std::expected<file_mark, mark_errc> file_mark::create(std::string path) {
+inline expected<file_mark, mark_errc> file_mark::create(std::string path) {
     const detail::place at(path);
     if (!at.write(at.name(), detail::mark_text(sys_milliseconds::min()), O_EXCL)) {
-        return std::unexpected(at.is_taken(at.name()) ? mark_errc::exists
-                                                      : mark_errc::store_failed);
+        return unexpected(at.is_taken(at.name()) ? mark_errc::exists : mark_errc::store_failed);
     }
     if (!at.sync()) {
         at.remove(at.name());
-        return std::unexpected(mark_errc::store_failed);
+        return unexpected(mark_errc::store_failed);
     }
     return file_mark(std::move(path));
 }
 
-inline std::expected<sys_milliseconds, mark_errc> file_mark::load() const {
+inline expected<sys_milliseconds, mark_errc> file_mark::load() const {
     const detail::place at(path_);
     const detail::descriptor file = at.open(at.name(), O_RDONLY);
-    if (!file.is_open() || !file.is_regular()) return std::unexpected(mark_errc::load_failed);
+    if (!file.is_open() || !file.is_regular()) return unexpected(mark_errc::load_failed);
     constexpr std::size_t longest_plain = 21;            // a sign, 19 digits, the end of the line
     constexpr std::size_t longest = longest_plain + 14;  // the prefix, a space, 10 digits
     std::string text(longest + 1, '\0');
     const auto size = file.read(0, std::as_writable_bytes(std::span(text)));
-    if (!size.has_value() || *size > longest) return std::unexpected(mark_errc::load_failed);
+    if (!size.has_value() || *size > longest) return unexpected(mark_errc::load_failed);
     text.resize(*size);
     std::chrono::milliseconds::rep ms = 0;
     const char* const end = text.data() + text.size();
@@ -192,22 +191,22 @@ inline std::expected<sys_milliseconds, mark_errc> file_mark::load() const {
     const sys_milliseconds mark{std::chrono::milliseconds(ms)};
     const bool is_whole = has_sum ? text == detail::mark_text(mark, mark_format::checksummed)
                                   : *size <= longest_plain && std::string_view(rest, end) == "\n";
-    if (error != std::errc{} || !is_whole) return std::unexpected(mark_errc::load_failed);
+    if (error != std::errc{} || !is_whole) return unexpected(mark_errc::load_failed);
     return mark;
 }
 
-inline std::expected<void, mark_errc> file_mark::store(sys_milliseconds t) const {
+inline expected<void, mark_errc> file_mark::store(sys_milliseconds t) const {
     const detail::place at(path_);
     const std::string beside = at.name() + ".new";
     if (!at.holds(at.name()) || !at.write(beside, detail::mark_text(t, format_), O_TRUNC)) {
-        return std::unexpected(mark_errc::store_failed);
+        return unexpected(mark_errc::store_failed);
     }
     if (!at.rename(beside, at.name())) {
         at.remove(beside);
-        return std::unexpected(mark_errc::store_failed);
+        return unexpected(mark_errc::store_failed);
     }
-    if (!at.sync()) return std::unexpected(mark_errc::store_failed);
+    if (!at.sync()) return unexpected(mark_errc::store_failed);
     return {};
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

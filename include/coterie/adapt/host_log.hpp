@@ -19,7 +19,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Sets the handler for the log messages of a host, from the level `least` up. An empty handler turns the log off.
 ///
@@ -34,4 +34,4 @@ inline void on_log(host& node, callback<void(log_level, std::string_view)> handl
     static_cast<coterie::detail::host_logger*>(observer)->set(std::move(handler), least);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

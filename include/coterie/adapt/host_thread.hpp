@@ -9,7 +9,6 @@
 //   const auto count = counter.submit(1, 2s, asio::use_future).get();        // on any thread
 
 #include <chrono>
-#include <expected>
 #include <memory>
 #include <string_view>
 #include <thread>
@@ -35,9 +34,10 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A `basic_asio_host` with its own io_context and thread. Without a key, use `host_thread`.
 ///
@@ -47,7 +47,7 @@ template <packet_seal Seal>
 class basic_host_thread {
 public:
     /// Opens a node, which does nothing until `start`. Errors: those of basic_asio_host::open.
-    static std::expected<std::unique_ptr<basic_host_thread>, asio_host_error> open(
+    static expected<std::unique_ptr<basic_host_thread>, asio_host_error> open(
         asio_host_options options, Seal seal = Seal());
     basic_host_thread(const basic_host_thread&) = delete;
     basic_host_thread& operator=(const basic_host_thread&) = delete;
@@ -61,10 +61,10 @@ public:
 
     /// Adds a protocol as host::add does, and returns a handle for it. Requires: the thread does not run.
     template <hostable_protocol P>
-    std::expected<asio_handle<P>, host_error> add(std::string_view protocol_name, P p) {
+    expected<asio_handle<P>, host_error> add(std::string_view protocol_name, P p) {
         COTERIE_ASSERT(!thread_.joinable() && "add all protocols before start()");
         const auto added = host_->add(protocol_name, std::move(p));
-        if (!added.has_value()) return std::unexpected(added.error());
+        if (!added.has_value()) return unexpected(added.error());
         return host_->handle(**added);
     }
 
@@ -106,10 +106,10 @@ using host_thread = basic_host_thread<unsealed>;
 
 template <packet_seal Seal>
 auto basic_host_thread<Seal>::open(asio_host_options options, Seal seal)
-    -> std::expected<std::unique_ptr<basic_host_thread>, asio_host_error> {
+    -> expected<std::unique_ptr<basic_host_thread>, asio_host_error> {
     std::unique_ptr<basic_host_thread> node(new basic_host_thread());
     auto opened = basic_asio_host<Seal>::open(node->io_, std::move(options), std::move(seal));
-    if (!opened.has_value()) return std::unexpected(std::move(opened.error()));
+    if (!opened.has_value()) return unexpected(std::move(opened.error()));
     node->host_ = *std::move(opened);
     return node;
 }
@@ -138,4 +138,4 @@ void basic_host_thread<Seal>::run() {
     while (!io_.stopped()) coterie::detail::try_catch([this] { io_.run(); }, report);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

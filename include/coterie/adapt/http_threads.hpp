@@ -33,7 +33,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Limits of `http_threads`.
 struct http_limits {
@@ -342,4 +342,4 @@ bool http_threads<Transport>::tell_line(std::uint64_t number, std::string line) 
     return true;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

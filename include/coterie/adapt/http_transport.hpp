@@ -14,7 +14,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The kind of a message about an HTTP request.
 enum class http_kind : std::uint8_t {
@@ -83,4 +83,4 @@ concept http_transport =
         t.stop();
     };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -28,7 +28,7 @@
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A connection to one HTTP server, by cpp-httplib.
 ///
@@ -238,4 +238,4 @@ inline void httplib_transport::stop() {
     if (socket_.is_open()) ::shutdown(socket_.get(), SHUT_RDWR);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -12,13 +12,13 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string_view>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The longest name of a node or a cluster, in bytes.
 inline constexpr std::size_t max_session_name = 127;
@@ -58,7 +58,7 @@ struct introduction {
 inline constexpr std::size_t max_introduction =
     2 * sizeof(challenge) + sizeof(std::uint64_t) + 2 * (1 + max_session_name) + 2 + max_greeting;
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -74,7 +74,7 @@ struct coterie::codec<coterie::adapt::introduction> {
         w.bytes(x.greeting);
     }
     /// Errors: invalid_value where a name or the greeting is too long, or the sender has no name.
-    static std::expected<adapt::introduction, decode_error> decode(reader& r) {
+    static expected<adapt::introduction, decode_error> decode(reader& r) {
         adapt::introduction x;
         for (adapt::challenge* c : {&x.own, &x.answered}) {
             std::ranges::copy(r.raw(c->size()), c->begin());

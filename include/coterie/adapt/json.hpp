@@ -22,16 +22,16 @@
 #include <coterie/adapt/detail/json_values.hpp>
 #include <coterie/adapt/json_error.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 template <class T>
 concept json_writable =
     requires(nlohmann::json& value, const T& x) { detail::write_json(value, x); };
 
 template <class T>
-concept json_readable = json_options<T> || (json_writable<T> && !v0::detail::library_crdt<T>);
+concept json_readable = json_options<T> || (json_writable<T> && !coterie::detail::library_crdt<T>);
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
 
 /// Converts the ids, clocks, CRDTs and retry options of the library.
 template <class T>

@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A JSON value that is not what the type needs.
 ///
@@ -23,4 +23,4 @@ public:
         : nlohmann::json::exception(0, (path.empty() ? reason : path + ": " + reason).c_str()) {}
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The severity of a log message. The values are those of spdlog's levels.
 enum class log_level : std::uint8_t {
@@ -27,4 +27,4 @@ enum class log_level : std::uint8_t {
     return "unknown level";
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -13,7 +13,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A queue of byte strings in one buffer. Thread safety: none.
 ///
@@ -68,4 +68,4 @@ private:
     std::size_t begin_ = 0;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -10,14 +10,14 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <vector>
 
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Why a session refuses a packet, or cannot make one.
 enum class session_errc : std::uint8_t {
@@ -80,10 +80,10 @@ concept packet_seal = requires(const S& s, const seal_number& number,
                                std::span<const std::byte> agreed, std::span<std::byte> packet,
                                std::span<const std::byte> sealed, std::vector<std::byte>& buffer) {
     { S::overhead } -> std::convertible_to<std::size_t>;
-    { s.seal(number, agreed, packet) } -> std::same_as<std::expected<void, session_errc>>;
+    { s.seal(number, agreed, packet) } -> std::same_as<expected<void, session_errc>>;
     {
         s.open(number, agreed, sealed, buffer)
-    } -> std::same_as<std::expected<std::span<const std::byte>, session_errc>>;
+    } -> std::same_as<expected<std::span<const std::byte>, session_errc>>;
 };
 
 /// A checksum (CRC-32C) in place of a seal. Everybody can read and forge such packets.
@@ -93,9 +93,9 @@ struct unsealed {
     static constexpr std::size_t overhead = sizeof(std::uint32_t);
 
     /// Writes the checksum. Never fails. Requires: packet.size() >= overhead.
-    static std::expected<void, session_errc> seal(const seal_number& number,
-                                                  std::span<const std::byte> agreed,
-                                                  std::span<std::byte> packet) noexcept {
+    static expected<void, session_errc> seal(const seal_number& number,
+                                             std::span<const std::byte> agreed,
+                                             std::span<std::byte> packet) noexcept {
         const auto text = packet.first(packet.size() - overhead);
         coterie::detail::store<std::endian::little>(sum(number, agreed, text),
                                                     packet.data() + text.size());
@@ -103,13 +103,13 @@ struct unsealed {
     }
 
     /// Returns the text, a part of `packet`. Errors: broken_seal. Requires: packet.size() >= overhead.
-    static std::expected<std::span<const std::byte>, session_errc> open(
+    static expected<std::span<const std::byte>, session_errc> open(
         const seal_number& number, std::span<const std::byte> agreed,
         std::span<const std::byte> packet, std::vector<std::byte>& /*buffer*/) noexcept {
         const auto text = packet.first(packet.size() - overhead);
         const auto found =
             coterie::detail::load<std::uint32_t, std::endian::little>(packet.data() + text.size());
-        if (found != sum(number, agreed, text)) return std::unexpected(session_errc::broken_seal);
+        if (found != sum(number, agreed, text)) return unexpected(session_errc::broken_seal);
         return text;
     }
 
@@ -120,4 +120,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -20,7 +20,6 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,9 +27,10 @@
 #include <vector>
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The files of this machine, for a record_log. See core/file_system.hpp for the functions.
 ///
@@ -40,18 +40,18 @@ namespace coterie::inline v0::adapt {
 class posix_files {
 public:
     /// The functions of a file_system.
-    std::expected<void, file_errc> take_directory(const std::string& directory);
-    [[nodiscard]] std::expected<std::vector<file_entry>, file_errc> list(
+    expected<void, file_errc> take_directory(const std::string& directory);
+    [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
         const std::string& directory) const;
-    std::expected<void, file_errc> append(const std::string& path, std::span<const std::byte> data);
-    [[nodiscard]] std::expected<std::size_t, file_errc> read(const std::string& path,
-                                                             std::uint64_t offset,
-                                                             std::span<std::byte> into) const;
-    std::expected<void, file_errc> truncate(const std::string& path, std::uint64_t size);
-    std::expected<void, file_errc> remove(const std::string& path);
-    std::expected<void, file_errc> rename(const std::string& from, const std::string& to);
-    std::expected<void, file_errc> sync(const std::string& path);
-    std::expected<void, file_errc> sync_directory(const std::string& directory);
+    expected<void, file_errc> append(const std::string& path, std::span<const std::byte> data);
+    [[nodiscard]] expected<std::size_t, file_errc> read(const std::string& path,
+                                                        std::uint64_t offset,
+                                                        std::span<std::byte> into) const;
+    expected<void, file_errc> truncate(const std::string& path, std::uint64_t size);
+    expected<void, file_errc> remove(const std::string& path);
+    expected<void, file_errc> rename(const std::string& from, const std::string& to);
+    expected<void, file_errc> sync(const std::string& path);
+    expected<void, file_errc> sync_directory(const std::string& directory);
 
 private:
     struct open_file {
@@ -61,7 +61,7 @@ private:
     };
 
     open_file* find(std::string_view path);
-    std::expected<open_file*, file_errc> open(const std::string& path, int flags);
+    expected<open_file*, file_errc> open(const std::string& path, int flags);
 
     std::vector<open_file> written_;
     std::vector<std::pair<std::string, detail::descriptor>> taken_;
@@ -90,8 +90,8 @@ namespace detail {
     }
 }
 
-[[nodiscard]] inline std::expected<void, file_errc> done_or_error(bool done) noexcept {
-    if (!done) return std::unexpected(file_error());
+[[nodiscard]] inline expected<void, file_errc> done_or_error(bool done) noexcept {
+    if (!done) return unexpected(file_error());
     return {};
 }
 
@@ -117,25 +117,25 @@ struct directory_stream {
 
 }  // namespace detail
 
-inline std::expected<void, file_errc> posix_files::take_directory(const std::string& directory) {
+inline expected<void, file_errc> posix_files::take_directory(const std::string& directory) {
     const auto is_it = [&](const auto& taken) { return taken.first == directory; };
     if (std::any_of(taken_.begin(), taken_.end(), is_it)) return {};
     const bool is_new = ::mkdir(directory.c_str(), 0755) == 0;
-    if (!is_new && errno != EEXIST) return std::unexpected(detail::file_error());
+    if (!is_new && errno != EEXIST) return unexpected(detail::file_error());
     // An earlier process may have made it and ended here. The directory around an old one may be closed to us.
     const auto kept = sync_directory(detail::parent_of(directory));
     if (is_new && !kept.has_value()) return kept;
     detail::descriptor opened(directory, O_RDONLY | O_DIRECTORY);
     if (!opened.is_open() || ::flock(opened.get(), LOCK_EX | LOCK_NB) != 0)
-        return std::unexpected(detail::file_error());
+        return unexpected(detail::file_error());
     taken_.emplace_back(directory, std::move(opened));
     return {};
 }
 
-inline std::expected<std::vector<file_entry>, file_errc> posix_files::list(
+inline expected<std::vector<file_entry>, file_errc> posix_files::list(
     const std::string& directory) const {
     const detail::directory_stream all(directory);
-    if (all.stream == nullptr) return std::unexpected(detail::file_error());
+    if (all.stream == nullptr) return unexpected(detail::file_error());
     std::vector<file_entry> found;
     for (;;) {
         errno = 0;
@@ -143,11 +143,11 @@ inline std::expected<std::vector<file_entry>, file_errc> posix_files::list(
         if (entry == nullptr) break;
         struct stat status = {};
         if (::fstatat(::dirfd(all.stream), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
-            return std::unexpected(detail::file_error());
+            return unexpected(detail::file_error());
         if (S_ISREG(status.st_mode))
             found.push_back({entry->d_name, static_cast<std::uint64_t>(status.st_size)});
     }
-    if (errno != 0) return std::unexpected(detail::file_error());
+    if (errno != 0) return unexpected(detail::file_error());
     return found;
 }
 
@@ -158,66 +158,66 @@ inline posix_files::open_file* posix_files::find(std::string_view path) {
 }
 
 // The file, open for writing.
-inline std::expected<posix_files::open_file*, file_errc> posix_files::open(const std::string& path,
-                                                                           int flags) {
+inline expected<posix_files::open_file*, file_errc> posix_files::open(const std::string& path,
+                                                                      int flags) {
     if (open_file* const found = find(path)) return found;
     std::erase_if(written_, [](const open_file& f) { return f.is_synced; });
     detail::descriptor opened(path, O_WRONLY | O_APPEND | O_NOFOLLOW | flags);
-    if (!opened.is_open()) return std::unexpected(detail::file_error());
+    if (!opened.is_open()) return unexpected(detail::file_error());
     return &written_.emplace_back(path, std::move(opened), true);
 }
 
-inline std::expected<void, file_errc> posix_files::append(const std::string& path,
-                                                          std::span<const std::byte> data) {
+inline expected<void, file_errc> posix_files::append(const std::string& path,
+                                                     std::span<const std::byte> data) {
     const auto found = open(path, O_CREAT);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     (*found)->is_synced = false;
     return detail::done_or_error((*found)->file.write_all(data));
 }
 
-inline std::expected<std::size_t, file_errc> posix_files::read(const std::string& path,
-                                                               std::uint64_t offset,
-                                                               std::span<std::byte> into) const {
+inline expected<std::size_t, file_errc> posix_files::read(const std::string& path,
+                                                          std::uint64_t offset,
+                                                          std::span<std::byte> into) const {
     const detail::descriptor file(path, O_RDONLY | O_NOFOLLOW);
-    if (!file.is_open()) return std::unexpected(detail::file_error());
+    if (!file.is_open()) return unexpected(detail::file_error());
     const auto size = file.read(offset, into);
-    if (!size.has_value()) return std::unexpected(detail::file_error());
+    if (!size.has_value()) return unexpected(detail::file_error());
     return *size;
 }
 
-inline std::expected<void, file_errc> posix_files::truncate(const std::string& path,
-                                                            std::uint64_t size) {
+inline expected<void, file_errc> posix_files::truncate(const std::string& path,
+                                                       std::uint64_t size) {
     const auto found = open(path, 0);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     (*found)->is_synced = false;
     return detail::done_or_error((*found)->file.truncate(size));
 }
 
-inline std::expected<void, file_errc> posix_files::remove(const std::string& path) {
+inline expected<void, file_errc> posix_files::remove(const std::string& path) {
     std::erase_if(written_, [&](const open_file& f) { return f.path == path; });
     return detail::done_or_error(::unlink(path.c_str()) == 0);
 }
 
-inline std::expected<void, file_errc> posix_files::rename(const std::string& from,
-                                                          const std::string& to) {
-    if (::rename(from.c_str(), to.c_str()) != 0) return std::unexpected(detail::file_error());
+inline expected<void, file_errc> posix_files::rename(const std::string& from,
+                                                     const std::string& to) {
+    if (::rename(from.c_str(), to.c_str()) != 0) return unexpected(detail::file_error());
     std::erase_if(written_, [&](const open_file& f) { return f.path == to; });
     if (open_file* const renamed = find(from)) renamed->path = to;
     return {};
 }
 
-inline std::expected<void, file_errc> posix_files::sync(const std::string& path) {
+inline expected<void, file_errc> posix_files::sync(const std::string& path) {
     const auto found = open(path, 0);
-    if (!found.has_value()) return std::unexpected(found.error());
-    if (!(*found)->file.sync_data()) return std::unexpected(detail::file_error());
+    if (!found.has_value()) return unexpected(found.error());
+    if (!(*found)->file.sync_data()) return unexpected(detail::file_error());
     (*found)->is_synced = true;
     return {};
 }
 
-inline std::expected<void, file_errc> posix_files::sync_directory(const std::string& directory) {
+inline expected<void, file_errc> posix_files::sync_directory(const std::string& directory) {
     const detail::descriptor opened(directory, O_RDONLY | O_DIRECTORY);
-    if (!opened.is_open()) return std::unexpected(detail::file_error());
+    if (!opened.is_open()) return unexpected(detail::file_error());
     return detail::done_or_error(opened.sync());
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -16,7 +16,7 @@
 #include <coterie/adapt/detail/value_text.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Returns the text of a value of the library that has no text form of its own.
 template <detail::library_value T>
@@ -38,18 +38,18 @@ std::ostream& operator<<(std::ostream& out, const T& x) {
 // `using namespace coterie` would make ambiguous. The global declaration below serves those modules.
 // NOLINTBEGIN(misc-unused-using-decls)
 // clang-format off
-namespace causality { using v0::operator<<, v0::to_string; }
-namespace consensus { using v0::operator<<, v0::to_string; }
-namespace coordination { using v0::operator<<, v0::to_string; }
-namespace crdt { using v0::operator<<, v0::to_string; }
-namespace id { using v0::operator<<, v0::to_string; }
-namespace membership { using v0::operator<<, v0::to_string; }
-namespace placement { using v0::operator<<, v0::to_string; }
-namespace quorum { using v0::operator<<, v0::to_string; }
-namespace retry { using v0::operator<<, v0::to_string; }
+namespace causality { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace consensus { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace coordination { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace crdt { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace id { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace membership { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace placement { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace quorum { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace retry { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
 // clang-format on
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI
 
 using coterie::operator<<;
 // NOLINTEND(misc-unused-using-decls)

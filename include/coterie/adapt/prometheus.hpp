@@ -20,7 +20,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Returns the status of a host and of its protocols in the text format of Prometheus.
 ///
@@ -111,4 +111,4 @@ inline std::string prometheus_text(const host& node) {
     return scrape.text();
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -16,7 +16,7 @@
 #include <coterie/adapt/detail/metric_families.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The Content-Type of `prometheus_text` and of `prometheus_metrics::text`.
 inline constexpr const char* prometheus_content_type = "text/plain; version=0.0.4; charset=utf-8";
@@ -53,4 +53,4 @@ private:
     detail::metric_families families_;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

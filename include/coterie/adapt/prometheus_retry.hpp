@@ -19,7 +19,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/retry_counters.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A breaker, a budget or a retry_counters, with the value of its label `name`.
 template <detail::has_retry_metrics T>
@@ -65,4 +65,4 @@ void add_metrics(metric_families& all, const named_source<T>& entry, steady_time
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -25,7 +25,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A protocol and its thread. Only for protocols that write nothing to disk.
 ///
@@ -145,4 +145,4 @@ private:
     std::thread thread_;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -8,11 +8,10 @@
 //   adapt::retry_on<http_error>(policy, [&] { put(url, page); }, classify,
 //                               adapt::retry_options{.until = until, .gates = guards, .budget = budget});
 //
-// asio_retry.hpp has the same for Asio's coroutines. For a function that returns std::expected, see
+// asio_retry.hpp has the same for Asio's coroutines. For a function that returns expected, see
 // retry/retry_call.hpp.
 
 #include <exception>
-#include <expected>
 #include <stdexcept>
 #include <string>
 #include <type_traits>
@@ -20,6 +19,7 @@
 
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>      // IWYU pragma: export
 #include <coterie/retry/deadline.hpp>     // IWYU pragma: export
@@ -28,7 +28,7 @@
 #include <coterie/retry/retry_call.hpp>   // IWYU pragma: export
 #include <coterie/retry/retry_state.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The deadline, gates, budget and observer of one call.
 ///
@@ -92,7 +92,7 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
     using error = detail::caught<Exceptions...>;
     // The result alone is not enough: it loses the exception if a gate refuses the retry.
     std::exception_ptr last;
-    const auto attempt = [&](retry::attempt a) -> std::expected<value, error> {
+    const auto attempt = [&](retry::attempt a) -> expected<value, error> {
         try {
             if constexpr (std::is_void_v<value>) {
                 detail::start_attempt(operation, a);
@@ -102,7 +102,7 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
             }
         } catch (...) {
             last = std::current_exception();
-            return std::unexpected(error::current());
+            return unexpected(error::current());
         }
     };
     auto result = gates.call(policy, until, here, attempt,
@@ -131,4 +131,4 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
                                           classify);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -46,7 +46,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 namespace detail {
 
@@ -223,4 +223,4 @@ private:
     std::thread thread_;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -22,7 +22,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -37,10 +36,11 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of a session: the name of this node, and of its cluster. Names have 1 to max_session_name bytes.
 struct session_options {
@@ -121,19 +121,19 @@ public:
     ///
     /// In an established session it begins a new one. The old session lasts until the peer has answered. A stream has
     /// only one session: there it appends nothing. Errors: no_entropy, no_key; then nothing is appended.
-    std::expected<void, session_errc> begin(std::vector<std::byte>& packet);
+    expected<void, session_errc> begin(std::vector<std::byte>& packet);
 
     /// Takes a packet from the peer. Afterwards `reply` holds a packet to send back, or nothing, also after an error.
     ///
     /// Errors: all but not_established. A refused packet changes nothing. Requires: `packet` is no part of `reply`.
-    std::expected<received, session_errc> receive(std::span<const std::byte> packet,
-                                                  std::vector<std::byte>& reply);
+    expected<received, session_errc> receive(std::span<const std::byte> packet,
+                                             std::vector<std::byte>& reply);
 
     /// Appends the packet of a payload. Requires: `payload` is no part of `packet`.
     ///
     /// Errors: not_established, no_key; then nothing is appended.
-    std::expected<void, session_errc> seal(std::span<const std::byte> payload,
-                                           std::vector<std::byte>& packet);
+    expected<void, session_errc> seal(std::span<const std::byte> payload,
+                                      std::vector<std::byte>& packet);
 
     /// Returns whether the peer has answered a challenge of this side. The peer may not know that yet. Then it loses
     /// the first payloads and says so, and a new handshake follows by itself.
@@ -148,14 +148,14 @@ public:
     [[nodiscard]] std::uint64_t peer_boot() const noexcept { return peer_boot_; }
 
 private:
-    using result = std::expected<received, session_errc>;
+    using result = expected<received, session_errc>;
 
     static constexpr std::size_t lost_size = 9;
 
-    std::expected<void, session_errc> draw_challenge();
-    std::expected<void, session_errc> append_handshake(packet_type type, introduction said,
-                                                       std::vector<std::byte>& packet);
-    std::expected<introduction, session_errc> open_handshake(std::span<const std::byte> packet);
+    expected<void, session_errc> draw_challenge();
+    expected<void, session_errc> append_handshake(packet_type type, introduction said,
+                                                  std::vector<std::byte>& packet);
+    expected<introduction, session_errc> open_handshake(std::span<const std::byte> packet);
 
     result receive_hello(std::span<const std::byte> packet, std::vector<std::byte>& reply);
     result receive_answer(std::span<const std::byte> packet, std::vector<std::byte>& reply);
@@ -194,7 +194,7 @@ session<Seal, Entropy>::session(session_options options, Seal seal, Entropy entr
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<void, session_errc> session<Seal, Entropy>::begin(std::vector<std::byte>& packet) {
+expected<void, session_errc> session<Seal, Entropy>::begin(std::vector<std::byte>& packet) {
     if (is_established() && options_.via == channel::stream) return {};
     if (const auto drawn = draw_challenge(); !drawn) return drawn;
     // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it was drawn before
@@ -202,10 +202,10 @@ std::expected<void, session_errc> session<Seal, Entropy>::begin(std::vector<std:
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<received, session_errc> session<Seal, Entropy>::receive(
-    std::span<const std::byte> packet, std::vector<std::byte>& reply) {
+expected<received, session_errc> session<Seal, Entropy>::receive(std::span<const std::byte> packet,
+                                                                 std::vector<std::byte>& reply) {
     reply.clear();
-    if (packet.empty()) return std::unexpected(session_errc::malformed);
+    if (packet.empty()) return unexpected(session_errc::malformed);
     switch (static_cast<packet_type>(packet[0])) {
         case packet_type::hello: return receive_hello(packet, reply);
         case packet_type::reply:
@@ -213,23 +213,23 @@ std::expected<received, session_errc> session<Seal, Entropy>::receive(
         case packet_type::payload: return receive_payload(packet, reply);
         case packet_type::lost: return receive_lost(packet, reply);
     }
-    return std::unexpected(session_errc::malformed);
+    return unexpected(session_errc::malformed);
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<void, session_errc> session<Seal, Entropy>::seal(std::span<const std::byte> payload,
-                                                               std::vector<std::byte>& packet) {
-    if (!is_established()) return std::unexpected(session_errc::not_established);
+expected<void, session_errc> session<Seal, Entropy>::seal(std::span<const std::byte> payload,
+                                                          std::vector<std::byte>& packet) {
+    if (!is_established()) return unexpected(session_errc::not_established);
     return association_.seal(seal_, payload, packet);
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<void, session_errc> session<Seal, Entropy>::draw_challenge() {
+expected<void, session_errc> session<Seal, Entropy>::draw_challenge() {
     if (challenge_.has_value()) return {};
     challenge drawn;
     std::array<std::byte, sizeof(options_.boot)> boot;
     if (!entropy_.fill(drawn) || !entropy_.fill(boot)) {
-        return std::unexpected(session_errc::no_entropy);
+        return unexpected(session_errc::no_entropy);
     }
     challenge_ = drawn;
     if (options_.boot == 0) {
@@ -239,10 +239,10 @@ std::expected<void, session_errc> session<Seal, Entropy>::draw_challenge() {
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<void, session_errc> session<Seal, Entropy>::append_handshake(
+expected<void, session_errc> session<Seal, Entropy>::append_handshake(
     packet_type type, introduction said, std::vector<std::byte>& packet) {
     seal_number number;
-    if (!entropy_.fill(number)) return std::unexpected(session_errc::no_entropy);
+    if (!entropy_.fill(number)) return unexpected(session_errc::no_entropy);
     said.boot = options_.boot;
     said.from = options_.name;
     said.greeting = options_.greeting;
@@ -259,33 +259,33 @@ std::expected<void, session_errc> session<Seal, Entropy>::append_handshake(
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<introduction, session_errc> session<Seal, Entropy>::open_handshake(
+expected<introduction, session_errc> session<Seal, Entropy>::open_handshake(
     std::span<const std::byte> packet) {
-    if (packet.size() != handshake_size) return std::unexpected(session_errc::malformed);
+    if (packet.size() != handshake_size) return unexpected(session_errc::malformed);
     const auto type = static_cast<packet_type>(packet[0]);
     seal_number number;
     std::ranges::copy(packet.subspan(1, number.size()), number.begin());
     const auto text =
         seal_.open(number, agreed_on(ends({}), type), packet.subspan(1 + number.size()), opened_);
-    if (!text) return std::unexpected(text.error());
+    if (!text) return unexpected(text.error());
 
     reader r(*text);
     const auto said = r.read<introduction>();
-    if (!said) return std::unexpected(session_errc::malformed);
-    if (said->from == options_.name) return std::unexpected(session_errc::same_name);
+    if (!said) return unexpected(session_errc::malformed);
+    if (said->from == options_.name) return unexpected(session_errc::same_name);
     const bool is_for_any = type == packet_type::hello && said->to.empty();
     const bool is_from_peer = options_.peer.empty() || said->from == options_.peer;
     if ((said->to != options_.name && !is_for_any) || !is_from_peer) {
-        return std::unexpected(session_errc::other_peer);
+        return unexpected(session_errc::other_peer);
     }
     return *said;
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<received, session_errc> session<Seal, Entropy>::receive_hello(
+expected<received, session_errc> session<Seal, Entropy>::receive_hello(
     std::span<const std::byte> packet, std::vector<std::byte>& reply) {
     const auto hello = open_handshake(packet);
-    if (!hello) return std::unexpected(hello.error());
+    if (!hello) return unexpected(hello.error());
     introduction answer{.answered = hello->own, .to = hello->from};
     packet_type type = packet_type::reply;
     if (is_established() && hello->own == association_.peers()) {
@@ -293,29 +293,29 @@ std::expected<received, session_errc> session<Seal, Entropy>::receive_hello(
         type = packet_type::confirm;
         answer.own = association_.own();
     } else {
-        if (const auto drawn = draw_challenge(); !drawn) return std::unexpected(drawn.error());
+        if (const auto drawn = draw_challenge(); !drawn) return unexpected(drawn.error());
         // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it was drawn before
         answer.own = *challenge_;
     }
     const auto answered = append_handshake(type, answer, reply);
-    if (!answered) return std::unexpected(answered.error());
+    if (!answered) return unexpected(answered.error());
     return received{};
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<received, session_errc> session<Seal, Entropy>::receive_answer(
+expected<received, session_errc> session<Seal, Entropy>::receive_answer(
     std::span<const std::byte> packet, std::vector<std::byte>& reply) {
     const auto said = open_handshake(packet);
-    if (!said) return std::unexpected(said.error());
+    if (!said) return unexpected(said.error());
     const bool is_new = challenge_.has_value() && said->answered == *challenge_;
     const bool is_present = is_established() && said->answered == association_.own() &&
                             said->own == association_.peers();
-    if (!is_new && !is_present) return std::unexpected(session_errc::stale);
+    if (!is_new && !is_present) return unexpected(session_errc::stale);
     if (static_cast<packet_type>(packet[0]) == packet_type::reply) {
         const auto confirmed = append_handshake(
             packet_type::confirm, {.own = said->answered, .answered = said->own, .to = said->from},
             reply);
-        if (!confirmed) return std::unexpected(confirmed.error());
+        if (!confirmed) return unexpected(confirmed.error());
     }
     return received{is_new ? establish(*said) : packet_kind::handshake, {}};
 }
@@ -334,32 +334,32 @@ packet_kind session<Seal, Entropy>::establish(const introduction& said) {
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<received, session_errc> session<Seal, Entropy>::receive_payload(
+expected<received, session_errc> session<Seal, Entropy>::receive_payload(
     std::span<const std::byte> packet, std::vector<std::byte>& reply) {
-    if (packet.size() < overhead) return std::unexpected(session_errc::malformed);
+    if (packet.size() < overhead) return unexpected(session_errc::malformed);
     if (!is_established() || id_of(packet) != association_.id()) {
         reply.assign(packet.begin(), packet.begin() + lost_size);
         reply[0] = static_cast<std::byte>(packet_type::lost);
-        return std::unexpected(session_errc::unknown_session);
+        return unexpected(session_errc::unknown_session);
     }
     const auto payload = association_.open(seal_, packet, opened_);
-    if (!payload) return std::unexpected(payload.error());
+    if (!payload) return unexpected(payload.error());
     return received{packet_kind::payload, *payload};
 }
 
 template <packet_seal Seal, entropy_source Entropy>
-std::expected<received, session_errc> session<Seal, Entropy>::receive_lost(
+expected<received, session_errc> session<Seal, Entropy>::receive_lost(
     std::span<const std::byte> packet, std::vector<std::byte>& reply) {
-    if (packet.size() != lost_size) return std::unexpected(session_errc::malformed);
+    if (packet.size() != lost_size) return unexpected(session_errc::malformed);
     // Whoever has seen a packet of this session can write one of these. So it ends nothing, and each payload that was
     // sealed lets one begin a handshake.
     const bool is_heeded = is_established() && id_of(packet) == association_.id() &&
                            association_.sealed() != sealed_when_lost_ &&
                            options_.via == channel::datagram;
-    if (!is_heeded) return std::unexpected(session_errc::unknown_session);
-    if (const auto begun = begin(reply); !begun) return std::unexpected(begun.error());
+    if (!is_heeded) return unexpected(session_errc::unknown_session);
+    if (const auto begun = begin(reply); !begun) return unexpected(begun.error());
     sealed_when_lost_ = association_.sealed();
     return received{};
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -20,7 +20,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -31,9 +30,10 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Why a key, or a call of a key ring, is refused.
 enum class key_errc : std::uint8_t {
@@ -93,10 +93,10 @@ public:
 
     /// Makes a new random key. Errors: those of the entropy source, such as os_entropy.
     template <entropy_source Entropy>
-    [[nodiscard]] static std::expected<sodium_key, entropy_errc> generate(Entropy&& entropy) {
+    [[nodiscard]] static expected<sodium_key, entropy_errc> generate(Entropy&& entropy) {
         sodium_key key;
         if (const auto filled = entropy.fill(key.bytes_); !filled)
-            return std::unexpected(filled.error());
+            return unexpected(filled.error());
         return key;
     }
 
@@ -104,7 +104,7 @@ public:
     ///
     /// `openssl rand -hex 32` and `openssl rand -base64 32` print such texts. Errors: wrong_length, invalid_character.
     /// Takes equally long for each key.
-    [[nodiscard]] static std::expected<sodium_key, key_errc> parse(std::string_view text);
+    [[nodiscard]] static expected<sodium_key, key_errc> parse(std::string_view text);
 
     sodium_key(const sodium_key&) = delete;
     sodium_key& operator=(const sodium_key&) = delete;
@@ -141,15 +141,15 @@ public:
     /// Reads keys from a text, one a line. The first one seals. Ignores blank lines and lines that begin with #.
     ///
     /// Errors: all but unknown and in_use, with the line. The caller should wipe the text.
-    [[nodiscard]] static std::expected<key_ring, key_error> parse(std::string_view text);
+    [[nodiscard]] static expected<key_ring, key_error> parse(std::string_view text);
 
     /// Adds a key that opens packets. The first key of a ring also seals. Returns: its id. Errors: duplicate, full,
     /// unavailable.
-    std::expected<std::uint32_t, key_errc> add(sodium_key key);
+    expected<std::uint32_t, key_errc> add(sodium_key key);
     /// Seals with another key of the ring from now on. Errors: unknown.
-    std::expected<void, key_errc> seal_with(std::uint32_t id);
+    expected<void, key_errc> seal_with(std::uint32_t id);
     /// Removes a key. Errors: unknown, in_use.
-    std::expected<void, key_errc> remove(std::uint32_t id);
+    expected<void, key_errc> remove(std::uint32_t id);
 
     /// Returns the key that seals, or null if the ring is empty.
     [[nodiscard]] const sodium_key* sealing() const noexcept { return find(sealing_); }
@@ -186,13 +186,13 @@ public:
     explicit sodium_seal(const key_ring& keys) noexcept : keys_(&keys) {}
 
     /// Seals in place. Errors: no_key. Requires: packet.size() >= overhead.
-    std::expected<void, session_errc> seal(const seal_number& number,
-                                           std::span<const std::byte> agreed,
-                                           std::span<std::byte> packet) const noexcept;
+    expected<void, session_errc> seal(const seal_number& number, std::span<const std::byte> agreed,
+                                      std::span<std::byte> packet) const noexcept;
     /// Returns the text, a part of `buffer`. Errors: unknown_key, broken_seal. Requires: packet.size() >= overhead.
-    std::expected<std::span<const std::byte>, session_errc> open(
-        const seal_number& number, std::span<const std::byte> agreed,
-        std::span<const std::byte> packet, std::vector<std::byte>& buffer) const;
+    expected<std::span<const std::byte>, session_errc> open(const seal_number& number,
+                                                            std::span<const std::byte> agreed,
+                                                            std::span<const std::byte> packet,
+                                                            std::vector<std::byte>& buffer) const;
 
 private:
     const key_ring* keys_;
@@ -212,7 +212,7 @@ inline unsigned char* octets(std::byte* bytes) noexcept {
 
 }  // namespace detail
 
-inline std::expected<sodium_key, key_errc> sodium_key::parse(std::string_view text) {
+inline expected<sodium_key, key_errc> sodium_key::parse(std::string_view text) {
     constexpr std::size_t hex_size = 2 * size, base64_size = (size + 2) / 3 * 4;
     sodium_key key;
     unsigned char* const to = detail::octets(key.bytes_.data());
@@ -225,10 +225,10 @@ inline std::expected<sodium_key, key_errc> sodium_key::parse(std::string_view te
         failed = sodium_base642bin(to, size, text.data(), text.size(), nullptr, &written, &end,
                                    sodium_base64_VARIANT_ORIGINAL);
     } else {
-        return std::unexpected(key_errc::wrong_length);
+        return unexpected(key_errc::wrong_length);
     }
     if (failed != 0 || written != size || end != text.data() + text.size()) {
-        return std::unexpected(key_errc::invalid_character);
+        return unexpected(key_errc::invalid_character);
     }
     return key;
 }
@@ -249,7 +249,7 @@ inline std::uint32_t sodium_key::id() const noexcept {
     return coterie::detail::load<std::uint32_t, std::endian::little>(digest.data());
 }
 
-inline std::expected<key_ring, key_error> key_ring::parse(std::string_view text) {
+inline expected<key_ring, key_error> key_ring::parse(std::string_view text) {
     constexpr std::string_view blank = " \t\r";
     key_ring ring;
     std::size_t number = 0;
@@ -262,43 +262,43 @@ inline std::expected<key_ring, key_error> key_ring::parse(std::string_view text)
         line.remove_suffix(line.size() - (line.find_last_not_of(blank) + 1));
         if (line.empty() || line[0] == '#') continue;
         auto key = sodium_key::parse(line);
-        if (!key) return std::unexpected(key_error{key.error(), number});
+        if (!key) return unexpected(key_error{key.error(), number});
         const auto added = ring.add(*std::move(key));
-        if (!added) return std::unexpected(key_error{added.error(), number});
+        if (!added) return unexpected(key_error{added.error(), number});
     }
-    if (ring.size() == 0) return std::unexpected(key_error{key_errc::missing, number});
+    if (ring.size() == 0) return unexpected(key_error{key_errc::missing, number});
     return ring;
 }
 
-inline std::expected<std::uint32_t, key_errc> key_ring::add(sodium_key key) {
-    if (sodium_init() < 0) return std::unexpected(key_errc::unavailable);
+inline expected<std::uint32_t, key_errc> key_ring::add(sodium_key key) {
+    if (sodium_init() < 0) return unexpected(key_errc::unavailable);
     const std::uint32_t id = key.id();
-    if (find(id) != nullptr) return std::unexpected(key_errc::duplicate);
-    if (keys_.size() == capacity) return std::unexpected(key_errc::full);
+    if (find(id) != nullptr) return unexpected(key_errc::duplicate);
+    if (keys_.size() == capacity) return unexpected(key_errc::full);
     if (keys_.empty()) sealing_ = id;
     keys_.push_back({id, std::move(key)});
     return id;
 }
 
-inline std::expected<void, key_errc> key_ring::seal_with(std::uint32_t id) {
-    if (find(id) == nullptr) return std::unexpected(key_errc::unknown);
+inline expected<void, key_errc> key_ring::seal_with(std::uint32_t id) {
+    if (find(id) == nullptr) return unexpected(key_errc::unknown);
     sealing_ = id;
     return {};
 }
 
-inline std::expected<void, key_errc> key_ring::remove(std::uint32_t id) {
+inline expected<void, key_errc> key_ring::remove(std::uint32_t id) {
     const auto at = std::ranges::find(keys_, id, &entry::id);
-    if (at == keys_.end()) return std::unexpected(key_errc::unknown);
-    if (id == sealing_) return std::unexpected(key_errc::in_use);
+    if (at == keys_.end()) return unexpected(key_errc::unknown);
+    if (id == sealing_) return unexpected(key_errc::in_use);
     keys_.erase(at);
     return {};
 }
 
-inline std::expected<void, session_errc> sodium_seal::seal(
-    const seal_number& number, std::span<const std::byte> agreed,
-    std::span<std::byte> packet) const noexcept {
+inline expected<void, session_errc> sodium_seal::seal(const seal_number& number,
+                                                      std::span<const std::byte> agreed,
+                                                      std::span<std::byte> packet) const noexcept {
     const sodium_key* const key = keys_->sealing();
-    if (key == nullptr) return std::unexpected(session_errc::no_key);
+    if (key == nullptr) return unexpected(session_errc::no_key);
     const auto text = packet.first(packet.size() - overhead);
     std::byte* const id = packet.data() + text.size();
     coterie::detail::store<std::endian::little>(keys_->sealing_id(), id);
@@ -309,21 +309,21 @@ inline std::expected<void, session_errc> sodium_seal::seal(
     return {};
 }
 
-inline std::expected<std::span<const std::byte>, session_errc> sodium_seal::open(
+inline expected<std::span<const std::byte>, session_errc> sodium_seal::open(
     const seal_number& number, std::span<const std::byte> agreed, std::span<const std::byte> packet,
     std::vector<std::byte>& buffer) const {
     const auto text = packet.first(packet.size() - overhead);
     const std::byte* const id = packet.data() + text.size();
     const sodium_key* const key =
         keys_->find(coterie::detail::load<std::uint32_t, std::endian::little>(id));
-    if (key == nullptr) return std::unexpected(session_errc::unknown_key);
+    if (key == nullptr) return unexpected(session_errc::unknown_key);
     if (buffer.size() < text.size()) buffer.resize(text.size());
     const int failed = crypto_aead_xchacha20poly1305_ietf_decrypt_detached(
         detail::octets(buffer.data()), nullptr, detail::octets(text.data()), text.size(),
         detail::octets(id + sizeof(std::uint32_t)), detail::octets(agreed.data()), agreed.size(),
         detail::octets(number.data()), detail::octets(key->bytes().data()));
-    if (failed != 0) return std::unexpected(session_errc::broken_seal);
+    if (failed != 0) return unexpected(session_errc::broken_seal);
     return std::span(buffer).first(text.size());
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -8,7 +8,7 @@
 
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Why a request to an sqlite_idempotency_table has no response.
 enum class sqlite_call_errc : std::uint8_t {
@@ -63,4 +63,4 @@ struct sqlite_call_error {
     friend bool operator==(const sqlite_call_error&, const sqlite_call_error&) = default;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

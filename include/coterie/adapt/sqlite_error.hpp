@@ -8,7 +8,7 @@
 
 #include <coterie/core/text.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Why an SQLite file cannot be opened.
 enum class sqlite_errc : std::uint8_t {
@@ -69,4 +69,4 @@ struct sqlite_error {
     friend bool operator==(const sqlite_error&, const sqlite_error&) = default;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

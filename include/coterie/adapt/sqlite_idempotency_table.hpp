@@ -17,7 +17,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <mutex>
 #include <span>
@@ -32,12 +31,13 @@
 #include <coterie/adapt/sqlite_call_error.hpp>  // IWYU pragma: export
 #include <coterie/adapt/sqlite_rows.hpp>        // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/idempotency_table.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of an sqlite_idempotency_table.
 struct sqlite_idempotency_options {
@@ -70,14 +70,14 @@ auto start_work(Work& work, [[maybe_unused]] call_claim claim) {
     }
 }
 
-/// What `run` returns if the work returns `Done`: the response, or the work's std::expected of it.
+/// What `run` returns if the work returns `Done`: the response, or the work's expected of it.
 template <class Response, class Done>
 struct work_result {
     using type = Response;
 };
 template <class Response, class Error>
-struct work_result<Response, std::expected<Response, Error>> {
-    using type = std::expected<Response, Error>;
+struct work_result<Response, expected<Response, Error>> {
+    using type = expected<Response, Error>;
 };
 
 inline std::string_view text_of_bytes(std::span<const std::byte> bytes) noexcept {
@@ -105,13 +105,13 @@ class sqlite_idempotency_table {
 public:
     /// Opens a file or creates one. Nobody else can open it meanwhile. Errors: see sqlite_errc. Complexity: linear in
     /// the file.
-    static std::expected<sqlite_idempotency_table, sqlite_error> open(
+    static expected<sqlite_idempotency_table, sqlite_error> open(
         const std::string& path, const sqlite_idempotency_options& options = {},
         Clock clock = Clock()) {
         if (const char* const bad = options.find_bad())
-            return std::unexpected(sqlite_error{sqlite_errc::bad_option, path, bad});
+            return unexpected(sqlite_error{sqlite_errc::bad_option, path, bad});
         auto file = detail::call_file::open(path, options.vfs);
-        if (!file.has_value()) return std::unexpected(std::move(file.error()));
+        if (!file.has_value()) return unexpected(std::move(file.error()));
         return sqlite_idempotency_table(
             std::make_unique<shared>(*std::move(file), options, std::forward<Clock>(clock)));
     }
@@ -122,27 +122,27 @@ public:
     /// nothing, and returns a `Response`. Errors: see sqlite_call_errc.
     ///
     /// Work that throws stores nothing, and a retry runs it again. The same holds for the error of work that returns a
-    /// `std::expected<Response, E>`. That type is then the value of the result.
+    /// `expected<Response, E>`. That type is then the value of the result.
     template <class Request, class Work>
         requires std::convertible_to<const Request&, std::string_view> || encodable<Request>
     [[nodiscard]] auto run(std::string_view key, const Request& request, Work&& work) {
         using value = detail::work_result<Response, decltype(detail::start_work(work, {}))>::type;
-        using result = std::expected<value, sqlite_call_error>;
+        using result = expected<value, sqlite_call_error>;
 
         std::string own_key(key);  // The work may change what `key` refers to.
         auto claim = shared_->begin(own_key, detail::request_fingerprint(request));
-        if (!claim.has_value()) return result(std::unexpect, std::move(claim.error()));
+        if (!claim.has_value()) return result(unexpect, std::move(claim.error()));
         if (claim->response) return replay<result>(*claim->response);
 
         running_work running(*shared_, std::move(own_key));
         value done = detail::start_work(work, {claim->token, claim->is_rerun});
-        std::expected<void, sqlite_call_error> stored;
+        expected<void, sqlite_call_error> stored;
         if constexpr (std::same_as<value, Response>) {
             stored = running.complete(done);
         } else if (done.has_value()) {
             stored = running.complete(*done);
         }
-        if (!stored.has_value()) return result(std::unexpect, std::move(stored.error()));
+        if (!stored.has_value()) return result(unexpect, std::move(stored.error()));
         return result(std::in_place, std::move(done));
     }
 
@@ -177,7 +177,7 @@ private:
             table_->claims.interrupt(key_);
         }
 
-        std::expected<void, sqlite_call_error> complete(const Response& response) {
+        expected<void, sqlite_call_error> complete(const Response& response) {
             std::string bytes(detail::text_of_bytes(encode(response)));
             shared& table = *std::exchange(table_, nullptr);
             const std::scoped_lock locked(table.mutex);
@@ -197,11 +197,11 @@ private:
         auto response =
             decode<Response>(std::as_bytes(std::span(bytes)), coterie::detail::stored_limits());
         if (response.has_value()) return Result(std::in_place, *std::move(response));
-        return std::unexpected(
+        return unexpected(
             sqlite_call_error{sqlite_call_errc::unreadable_response, to_string(response.error())});
     }
 
     std::unique_ptr<shared> shared_;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

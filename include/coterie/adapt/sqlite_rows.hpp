@@ -14,7 +14,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <span>
@@ -28,9 +27,10 @@
 #include <coterie/adapt/sqlite_error.hpp>  // IWYU pragma: export
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of an SQLite file.
 struct sqlite_options {
@@ -71,9 +71,9 @@ public:
     /// Opens a file or creates one. Nobody else can open it meanwhile, in this process or another. A refused file is not
     /// changed. That includes one of a later version, or with a row for which `is_newer` is true. Complexity: linear in
     /// the file.
-    static std::expected<sqlite_rows, sqlite_error> open(const std::string& path,
-                                                         const sqlite_options& options,
-                                                         version_check is_newer = nullptr) {
+    static expected<sqlite_rows, sqlite_error> open(const std::string& path,
+                                                    const sqlite_options& options,
+                                                    version_check is_newer = nullptr) {
         return open_as(store_application, path, options, is_newer);
     }
 
@@ -140,11 +140,11 @@ public:
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
 
     /// Returns an error that says that the content of the file makes no sense.
-    [[nodiscard]] std::unexpected<sqlite_error> damaged(std::string detail) const {
+    [[nodiscard]] unexpected<sqlite_error> damaged(std::string detail) const {
         return file_->fail(sqlite_errc::damaged, std::move(detail));
     }
     /// Returns an error that says that a later program has written the file. Closing the file then leaves it as it is.
-    [[nodiscard]] std::unexpected<sqlite_error> unsupported(std::string detail) {
+    [[nodiscard]] unexpected<sqlite_error> unsupported(std::string detail) {
         file_->close_log_at_end(false);
         return file_->fail(sqlite_errc::unsupported_version, std::move(detail));
     }
@@ -167,10 +167,9 @@ private:
         "CREATE TABLE recent (id INTEGER PRIMARY KEY, value BLOB NOT NULL)"};
 
     sqlite_rows() = default;
-    static std::expected<sqlite_rows, sqlite_error> open_as(int application,
-                                                            const std::string& path,
-                                                            const sqlite_options& options,
-                                                            version_check is_newer);
+    static expected<sqlite_rows, sqlite_error> open_as(int application, const std::string& path,
+                                                       const sqlite_options& options,
+                                                       version_check is_newer);
 
     // The numbers of SQL have a sign.
     static std::int64_t signed_of(std::uint64_t n) noexcept {
@@ -199,14 +198,12 @@ private:
         return file_->checksums().has_mismatch() ? SQLITE_CORRUPT : result;
     }
 
-    using outcome = std::expected<void, sqlite_error>;
+    using outcome = expected<void, sqlite_error>;
     bool is_trusted();
     outcome verify_rows(const sqlite_options& options, version_check is_newer);
     outcome verify_at_open(const sqlite_options& options, version_check is_newer);
     outcome prepare_all();
-    [[nodiscard]] std::unexpected<sqlite_error> fail(int result) const {
-        return file_->fail(result);
-    }
+    [[nodiscard]] unexpected<sqlite_error> fail(int result) const { return file_->fail(result); }
 
     std::unique_ptr<detail::sqlite_file> file_;  // SQLite has its address.
     statement find_, scan_, begin_, put_, erase_, mark_put_, recent_put_, recent_set_, recent_find_,
@@ -467,12 +464,12 @@ inline auto sqlite_rows::prepare_all() -> outcome {
          {&roll_back_, "ROLLBACK"}});
 }
 
-inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open_as(int application,
-                                                                     const std::string& path,
-                                                                     const sqlite_options& options,
-                                                                     version_check is_newer) {
+inline expected<sqlite_rows, sqlite_error> sqlite_rows::open_as(int application,
+                                                                const std::string& path,
+                                                                const sqlite_options& options,
+                                                                version_check is_newer) {
     if (const char* const bad = options.find_bad())
-        return std::unexpected(sqlite_error{sqlite_errc::bad_option, path, bad});
+        return unexpected(sqlite_error{sqlite_errc::bad_option, path, bad});
     sqlite_rows rows;
     rows.file_ = std::make_unique<detail::sqlite_file>(path);
     outcome done = rows.file_->open({.application = application,
@@ -487,9 +484,9 @@ inline std::expected<sqlite_rows, sqlite_error> sqlite_rows::open_as(int applica
     if (done.has_value()) done = rows.verify_at_open(options, is_newer);
     if (done.has_value()) done = rows.file_->accept(version);
     if (done.has_value()) done = rows.prepare_all();
-    if (!done.has_value()) return std::unexpected(std::move(done.error()));
+    if (!done.has_value()) return unexpected(std::move(done.error()));
     rows.file_->close_log_at_end(true);
     return rows;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

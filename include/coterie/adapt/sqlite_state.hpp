@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <span>
@@ -29,9 +28,10 @@
 #include <coterie/adapt/sqlite_rows.hpp>         // IWYU pragma: export
 #include <coterie/consensus/state_store.hpp>     // IWYU pragma: export
 #include <coterie/consensus/stored_machine.hpp>  // IWYU pragma: export
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of `sqlite_state`.
 struct sqlite_state_options {
@@ -56,8 +56,8 @@ class sqlite_state final : public consensus::state_store {
 public:
     /// Opens a folder, or creates it in one that exists. Nobody else can open it meanwhile. Complexity: linear in SQLite's
     /// write-ahead log, and not in the state. Only a state of 0.2.0 is copied, once, to add the checksums.
-    static std::expected<sqlite_state, sqlite_error> open(const std::string& directory,
-                                                          const sqlite_state_options& options = {});
+    static expected<sqlite_state, sqlite_error> open(const std::string& directory,
+                                                     const sqlite_state_options& options = {});
 
     /// The functions of `state_store`.
     [[nodiscard]] std::optional<std::string> get(std::string_view key) const override;
@@ -130,13 +130,13 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline std::expected<sqlite_state, sqlite_error> sqlite_state::open(
+inline expected<sqlite_state, sqlite_error> sqlite_state::open(
     const std::string& directory, const sqlite_state_options& options) {
     if (const char* const bad = options.find_bad())
-        return std::unexpected(sqlite_error{sqlite_errc::bad_option, directory, bad});
+        return unexpected(sqlite_error{sqlite_errc::bad_option, directory, bad});
     auto opened = std::make_unique<parts>(directory, options);
     auto report = opened->worker.poll();
-    if (!report.has_value()) return std::unexpected(std::move(report.error()));
+    if (!report.has_value()) return unexpected(std::move(report.error()));
     opened->reader = std::move(report->reader);
     return sqlite_state(std::move(opened));
 }
@@ -221,4 +221,4 @@ inline consensus::store_progress sqlite_state::poll() {
     return progress;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -19,7 +19,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <expected>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -31,11 +30,12 @@
 #include <coterie/adapt/detail/sqlite/decoded_rows.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/detail/key_encoding.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A key_value_store in an SQLite file, for more keys than fit in memory. Keys of one token are sorted by their
 /// encodings.
@@ -54,10 +54,10 @@ class sqlite_store {
 public:
     /// Opens a file or creates one. Reads all of an old file, to find damage. Errors: see sqlite_errc;
     /// unsupported_version also if the codec of a key or a value says so. Such a file is not changed.
-    static std::expected<sqlite_store, sqlite_error> open(const std::string& path,
-                                                          const sqlite_options& options = {}) {
+    static expected<sqlite_store, sqlite_error> open(const std::string& path,
+                                                     const sqlite_options& options = {}) {
         auto rows = sqlite_rows::open(path, options, is_newer);
-        if (!rows.has_value()) return std::unexpected(std::move(rows.error()));
+        if (!rows.has_value()) return unexpected(std::move(rows.error()));
         sqlite_store made(*std::move(rows), options);
         if (!made.recover()) return made.rows_.damaged("a malformed change");
         for (const auto& [at, e] : made.recent_)
@@ -67,20 +67,19 @@ public:
     }
 
     /// The functions of `key_value_store`.
-    std::expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into);
-    std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
-                                        const stored<Value>& what);
-    std::expected<void, store_errc> erase(std::uint64_t token, const Key& key);
-    std::expected<void, store_errc> set_mark(std::uint64_t n) {
+    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into);
+    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what);
+    expected<void, store_errc> erase(std::uint64_t token, const Key& key);
+    expected<void, store_errc> set_mark(std::uint64_t n) {
         next_mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
-    std::expected<void, store_errc> commit();
+    expected<void, store_errc> commit();
     template <class Visit>
-    std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                         Visit&& visit);
-    std::expected<void, store_errc> sync();
+    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
+                                    Visit&& visit);
+    expected<void, store_errc> sync();
     std::vector<std::uint64_t> drop_damaged();
 
 private:
@@ -133,8 +132,8 @@ private:
     static std::size_t size_of(const place& at, const std::optional<bytes>& row) noexcept {
         return at.key.size() + view_of(row).size();
     }
-    [[nodiscard]] std::unexpected<store_errc> fail(int result) const noexcept {
-        return std::unexpected(rows_.code_of(result));
+    [[nodiscard]] unexpected<store_errc> fail(int result) const noexcept {
+        return unexpected(rows_.code_of(result));
     }
 
     view encoded(const Key& key) {
@@ -179,7 +178,7 @@ private:
     void note_damage();
     view list_unsynced();
     void note_size(const place& at, std::size_t size);
-    std::expected<void, store_errc> compact();
+    expected<void, store_errc> compact();
 
     sqlite_rows rows_;
     sqlite_options options_;
@@ -213,7 +212,7 @@ private:
 
 template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::get(std::uint64_t token, const Key& key, stored<Value>& into)
-    -> std::expected<bool, store_errc> {
+    -> expected<bool, store_errc> {
     const place_ref at{token, encoded(key)};
     read_token_ = token;
     read_bytes_ = 0;
@@ -228,7 +227,7 @@ auto sqlite_store<Key, Value>::get(std::uint64_t token, const Key& key, stored<V
         if (result != SQLITE_ROW) return fail(result);
         row = rows_.value();
     }
-    if (!decode(row, into)) return std::unexpected(store_errc::failed);
+    if (!decode(row, into)) return unexpected(store_errc::failed);
     decoded_.add(row, into);
     read_bytes_ = row.size();
     return true;
@@ -260,7 +259,7 @@ std::vector<std::uint64_t> sqlite_store<Key, Value>::drop_damaged() {
 
 template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::put(std::uint64_t token, const Key& key, const stored<Value>& what)
-    -> std::expected<void, store_errc> {
+    -> expected<void, store_errc> {
     const view name = encoded(key);
     bytes row;
     writer w(row);
@@ -268,8 +267,7 @@ auto sqlite_store<Key, Value>::put(std::uint64_t token, const Key& key, const st
     w.boolean(what.is_held);
     encode_to(w, what.value);
     change c{.at = {token, bytes(name.begin(), name.end())}, .row = std::move(row)};
-    if (size_of(c.at, c.row) > options_.max_row_bytes)
-        return std::unexpected(store_errc::too_large);
+    if (size_of(c.at, c.row) > options_.max_row_bytes) return unexpected(store_errc::too_large);
     decoded_.add(view_of(c.row), what);
     note_size(c.at, view_of(c.row).size());
     batch_.push_back(std::move(c));
@@ -278,7 +276,7 @@ auto sqlite_store<Key, Value>::put(std::uint64_t token, const Key& key, const st
 
 template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::erase(std::uint64_t token, const Key& key)
-    -> std::expected<void, store_errc> {
+    -> expected<void, store_errc> {
     const view at = encoded(key);
     batch_.push_back({.at = {token, bytes(at.begin(), at.end())}, .row = std::nullopt});
     note_size(batch_.back().at, 0);
@@ -286,8 +284,8 @@ auto sqlite_store<Key, Value>::erase(std::uint64_t token, const Key& key)
 }
 
 template <encodable_with_default Key, replication::replicated_value Value>
-auto sqlite_store<Key, Value>::commit() -> std::expected<void, store_errc> {
-    std::expected<void, store_errc> room;
+auto sqlite_store<Key, Value>::commit() -> expected<void, store_errc> {
+    expected<void, store_errc> room;
     if (unsynced_bytes_ > options_.max_unsynced_bytes) room = sync();
     if (room.has_value()) {
         for (change& c : batch_) apply(std::move(c));
@@ -358,7 +356,7 @@ bool sqlite_store<Key, Value>::recover() {
 template <encodable_with_default Key, replication::replicated_value Value>
 template <class Visit>
 auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                    Visit&& visit) -> std::expected<void, store_errc> {
+                                    Visit&& visit) -> expected<void, store_errc> {
     // No key lies between a key and the same with a zero at its end. So the row of `after` is not read again.
     bytes behind;
     if (after != nullptr) {
@@ -403,7 +401,7 @@ auto sqlite_store<Key, Value>::scan(std::uint64_t first, std::uint64_t last, con
 
 /// Puts all recent entries in their places, drops the lists, and gives the free pages back to the file system.
 template <encodable_with_default Key, replication::replicated_value Value>
-auto sqlite_store<Key, Value>::compact() -> std::expected<void, store_errc> {
+auto sqlite_store<Key, Value>::compact() -> expected<void, store_errc> {
     int result = rows_.begin();
     for (const auto& [at, e] : recent_) {
         if (result != SQLITE_OK) break;
@@ -432,7 +430,7 @@ auto sqlite_store<Key, Value>::compact() -> std::expected<void, store_errc> {
 // An entry that has gone to its place may still be in a list. Then a later start reads it from there, and all that came
 // after it.
 template <encodable_with_default Key, replication::replicated_value Value>
-auto sqlite_store<Key, Value>::sync() -> std::expected<void, store_errc> {
+auto sqlite_store<Key, Value>::sync() -> expected<void, store_errc> {
     if (unsynced_.empty() && mark_ == synced_mark_) return {};
     // A compaction moves every recent entry, so it must free enough for each one. If it fails, for example for lack of
     // room, the changes are appended as usual.
@@ -492,4 +490,4 @@ auto sqlite_store<Key, Value>::sync() -> std::expected<void, store_errc> {
     return {};
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

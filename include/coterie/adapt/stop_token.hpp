@@ -15,7 +15,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Sleeps until a time has come or a std::stop_token requests a stop.
 ///
@@ -55,4 +55,4 @@ private:
     std::stop_token token_;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -18,7 +18,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The connection of a coordinator to a store. Derive from it for a store of your own.
 ///
@@ -118,4 +118,4 @@ inline memory_store::memory_store(const coordination::server_options& options)
 
 inline std::unique_ptr<store_link> memory_store::connect() { return std::make_unique<link>(*this); }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

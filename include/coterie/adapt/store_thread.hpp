@@ -14,7 +14,6 @@
 
 #include <condition_variable>
 #include <exception>
-#include <expected>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -35,13 +34,14 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/replication/detail/leaderless/event_dispatcher.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Handles the events of a replicated map on a thread, and owns its store.
 ///
@@ -55,7 +55,7 @@ public:
     using answer = std::variant_alternative_t<0, event>;
     using operation = std::variant_alternative_t<1, event>;
     using result = typename operation::result;
-    using outcome = std::expected<void, replication::store_errc>;
+    using outcome = expected<void, replication::store_errc>;
 
     /// Begins the thread. `on` runs posted functions on the host's thread or strand.
     ///
@@ -124,7 +124,7 @@ private:
         Executor on;
         callback<void(outcome)> on_disk;
         outcome disk;
-        result failure{.outcome = std::unexpected(replication::store_errc::failed)};
+        result failure{.outcome = unexpected(replication::store_errc::failed)};
         jobs asked;
         bool is_sync_asked = false;
         bool is_handing_over = false;
@@ -214,7 +214,7 @@ void store_thread<Map, Store, Executor>::link::perform(Store& store, job& j) {
 
 template <class Map, class Store, class Executor>
 auto store_thread<Map, Store, Executor>::link::sync_store(Store& store) -> outcome {
-    outcome reported = std::unexpected(replication::store_errc::failed);
+    outcome reported = unexpected(replication::store_errc::failed);
     coterie::detail::try_catch([&] { reported = store.sync(); },
                                [this] { thrown.push_back(std::current_exception()); });
     return reported;
@@ -254,11 +254,11 @@ void store_thread<Map, Store, Executor>::link::collect() {
         if (sync.has_value()) m.synced(*sync, now, out);
     });
     if (map == nullptr || !sync.has_value()) return;
-    // Comparing the std::expected as a whole would keep adapt/error_code.hpp from being included after this header.
+    // Comparing the expected as a whole would keep adapt/error_code.hpp from being included after this header.
     if (sync->has_value() ? disk.has_value() : !disk.has_value() && sync->error() == disk.error())
         return;
     disk = *sync;
     if (on_disk) on_disk(disk);
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

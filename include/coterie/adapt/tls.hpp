@@ -14,7 +14,6 @@
 #include <openssl/types.h>
 
 #include <array>
-#include <expected>
 #include <filesystem>
 #include <memory>
 #include <mutex>
@@ -28,8 +27,9 @@
 #include <coterie/adapt/detail/tls/openssl_stream.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/tls_context.hpp>  // IWYU pragma: export
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -41,12 +41,12 @@ class openssl_context final : public tls_provider,
 public:
     explicit openssl_context(tls_options files) : files_(std::move(files)) {}
 
-    std::expected<void, tls_error> reload() override {
+    expected<void, tls_error> reload() override {
         const std::lock_guard lock(mutex_);
         return read_files();
     }
 
-    std::expected<void, tls_error> reload_if_changed() override {
+    expected<void, tls_error> reload_if_changed() override {
         const std::lock_guard lock(mutex_);
         if (write_times() == read_times_) return {};
         return read_files();
@@ -62,7 +62,7 @@ public:
         return std::make_unique<openssl_stream>(current, role, address);
     }
 
-    std::expected<void, tls_error> use_for_node(const std::string& name) override {
+    expected<void, tls_error> use_for_node(const std::string& name) override {
         const std::lock_guard lock(mutex_);
         auto checked = check_node(current_.get(), name);
         if (checked.has_value()) nodes_.insert(name);
@@ -79,11 +79,11 @@ private:
                 std::filesystem::last_write_time(files_.authorities, ignored)};
     }
 
-    std::expected<void, tls_error> read_files() {
+    expected<void, tls_error> read_files() {
         // The times are taken first, so that a change during the reading causes another one.
         const file_times times = write_times();
         auto context = read_tls_files(files_);
-        if (!context.has_value()) return std::unexpected(context.error());
+        if (!context.has_value()) return unexpected(context.error());
         for (const std::string& name : nodes_) {
             auto checked = check_node(context->get(), name);
             if (!checked.has_value()) return checked;
@@ -93,12 +93,11 @@ private:
         return {};
     }
 
-    std::expected<void, tls_error> check_node(const SSL_CTX* context,
-                                              const std::string& name) const {
+    expected<void, tls_error> check_node(const SSL_CTX* context, const std::string& name) const {
         const char* const why = find_node_mismatch(SSL_CTX_get0_certificate(context), name);
         if (why == nullptr) return {};
-        return std::unexpected(tls_error{
-            tls_errc::bad_certificate, files_.certificate + " for the node " + name + ": " + why});
+        return unexpected(tls_error{tls_errc::bad_certificate,
+                                    files_.certificate + " for the node " + name + ": " + why});
     }
 
     tls_options files_;
@@ -110,13 +109,13 @@ private:
 
 }  // namespace detail
 
-inline std::expected<std::shared_ptr<tls_context>, tls_error> tls_context::load(tls_options files) {
+inline expected<std::shared_ptr<tls_context>, tls_error> tls_context::load(tls_options files) {
     if (const char* const bad = files.find_bad())
-        return std::unexpected(tls_error{tls_errc::bad_option, bad});
+        return unexpected(tls_error{tls_errc::bad_option, bad});
     std::shared_ptr<tls_context> made = std::make_shared<detail::openssl_context>(std::move(files));
     const auto loaded = made->reload();
-    if (!loaded.has_value()) return std::unexpected(loaded.error());
+    if (!loaded.has_value()) return unexpected(loaded.error());
     return made;
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -5,13 +5,13 @@
 // adapt/tls.hpp.
 
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <string>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The paths of the PEM files for mutual TLS.
 struct tls_options {
@@ -71,7 +71,7 @@ class tls_provider;
 class tls_context {
 public:
     /// Reads the files. Errors: tls_errc. Requires: the caller includes adapt/tls.hpp.
-    static inline std::expected<std::shared_ptr<tls_context>, tls_error> load(tls_options files);
+    static inline expected<std::shared_ptr<tls_context>, tls_error> load(tls_options files);
     tls_context(const tls_context&) = delete;
     tls_context& operator=(const tls_context&) = delete;
     virtual ~tls_context() = default;
@@ -79,9 +79,9 @@ public:
     /// Reads the files again. Open connections stay, unless their peer's CA is no longer trusted.
     ///
     /// Errors: tls_errc; then the earlier files remain in use.
-    virtual std::expected<void, tls_error> reload() = 0;
+    virtual expected<void, tls_error> reload() = 0;
     /// Reads the files again if their modification times have changed since the last good reading. Errors: tls_errc.
-    virtual std::expected<void, tls_error> reload_if_changed() = 0;
+    virtual expected<void, tls_error> reload_if_changed() = 0;
 
 private:
     friend detail::tls_provider;
@@ -89,4 +89,4 @@ private:
     tls_context() = default;
 };
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -24,7 +24,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The connection of a coordinator to ZooKeeper 3.5 or later.
 ///
@@ -89,4 +89,4 @@ inline void zookeeper_link::send(const std::string& /*server*/, message&& questi
     });
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -25,7 +25,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The lock recipe of other programs that shall exclude this library's locks, and be excluded by them.
 enum class zookeeper_locks : std::uint8_t {
@@ -415,4 +415,4 @@ inline void zookeeper_connection::take(std::uint64_t number, answer&& a) {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -20,7 +20,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The name of a ZooKeeper node: a part of a key between two slashes.
 struct zookeeper_name {
@@ -125,4 +125,4 @@ inline void append_zookeeper_part(std::string& out, std::string_view part) {
     return end == prefix.npos ? "/" : zookeeper_path(prefix.substr(0, end));
 }
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

@@ -31,7 +31,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The state of a machine's clock.
 enum class clock_status : std::uint8_t {
@@ -412,4 +412,4 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 
 #endif
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

@@ -17,7 +17,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <utility>
 #include <vector>
@@ -28,9 +27,10 @@
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/copy_on_write.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// A range of events of one replica, both ends included.
 template <replica_name Replica = replica_id>
@@ -83,9 +83,9 @@ public:
 
     /// Returns the next event of `r`: one after its last event here.
     /// Errors: counter_exhausted.
-    [[nodiscard]] std::expected<dot<Replica>, causality_errc> next(const Replica& r) const {
+    [[nodiscard]] expected<dot<Replica>, causality_errc> next(const Replica& r) const {
         const std::uint64_t last = last_of(r);
-        if (last >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        if (last >= max_counter) return unexpected(causality_errc::counter_exhausted);
         return dot<Replica>{r, last + 1};
     }
 
@@ -333,7 +333,7 @@ causal_context<Replica> causal_context<Replica>::without(const causal_context& o
     return rest;
 }
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// The version vector; then the cloud: a count, and for each range its replica, the distance of its first
 /// event from the range before it (or from the vector), and its length.
@@ -357,8 +357,8 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
 
     /// Errors: those of the parts; invalid_value where ranges are not in order, meet, or continue the
     /// vector; limit_exceeded where a counter is above max_counter.
-    static std::expected<context, decode_error> decode(reader& r) {
-        std::expected<context, decode_error> result;
+    static expected<context, decode_error> decode(reader& r) {
+        expected<context, decode_error> result;
         auto& c = result->own_;
         c.seen = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
@@ -380,7 +380,7 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
                 r.fail(decode_errc::limit_exceeded);
             c.cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
-        if (!r.ok()) result = std::unexpected(r.error());
+        if (!r.ok()) result = unexpected(r.error());
         return result;
     }
 };

@@ -9,7 +9,7 @@
 #include <coterie/core/error.hpp>  // IWYU pragma: export
 #include <coterie/core/text.hpp>   // IWYU pragma: export
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The reasons why a clock gives no timestamp.
 enum class clock_errc : std::uint8_t {
@@ -61,4 +61,4 @@ struct clock_error {
     friend constexpr bool operator==(const clock_error&, const clock_error&) = default;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

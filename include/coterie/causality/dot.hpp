@@ -15,7 +15,7 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The name of one event: the `counter`-th event of `replica`. Counters start at 1.
 template <replica_name Replica = replica_id>
@@ -37,7 +37,7 @@ struct dot {
     friend constexpr bool operator==(const dot&, const dot&) = default;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 template <class Replica>
 struct std::hash<coterie::causality::dot<Replica>> {

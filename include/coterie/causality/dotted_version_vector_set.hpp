@@ -22,7 +22,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -32,9 +31,10 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The values of one key that no later write has replaced.
 ///
@@ -51,12 +51,12 @@ public:
 
     /// Writes a value at server `r`. It replaces the values that `context` has seen. Returns: the name of the write.
     /// Errors: counter_exhausted; then nothing changes.
-    std::expected<dot<Replica>, causality_errc> put(const context_type& context, Value value,
-                                                    const Replica& r) {
+    expected<dot<Replica>, causality_errc> put(const context_type& context, Value value,
+                                               const Replica& r) {
         const auto own = place_of(r);
         const bool is_there = own != servers_.end() && own->replica == r;
         const std::uint64_t last = std::max(is_there ? own->counter : 0, context.at(r));
-        if (last >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        if (last >= max_counter) return unexpected(causality_errc::counter_exhausted);
         // The copies that may throw are before all changes.
         server written{r, last + 1, {}};
         written.values.push_back(std::move(value));
@@ -207,7 +207,7 @@ void dotted_version_vector_set<Value, Replica>::merge(const dotted_version_vecto
     }
 }
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// A count; for each server its replica, its counter, a count of values, and those, the latest first.
 template <coterie::encodable Value, coterie::encodable Replica>
@@ -224,7 +224,7 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
     }
     /// Errors: invalid_value where servers are not in order, have counted nothing, or have more values than
     /// writes; limit_exceeded where a counter is above max_counter.
-    static std::expected<set, decode_error> decode(reader& r) {
+    static expected<set, decode_error> decode(reader& r) {
         set x;
         const std::size_t size = r.count(2);
         x.servers_.reserve(r.reservable(size, sizeof(typename set::server)));

@@ -7,7 +7,7 @@
 
 #include <coterie/core/error.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The reasons why an event cannot be counted or noted.
 enum class causality_errc : std::uint8_t {
@@ -33,4 +33,4 @@ enum class causality_errc : std::uint8_t {
 /// reach it at once.
 inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

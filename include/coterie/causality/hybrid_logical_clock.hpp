@@ -6,7 +6,7 @@
 // It does not show which events are concurrent: take a vector clock for that.
 //
 //   causality::hybrid_logical_clock clock;       // or atomic_hybrid_logical_clock, shared by threads
-//   auto sent = clock.now();                     // std::expected<hybrid_timestamp, clock_error>
+//   auto sent = clock.now();                     // expected<hybrid_timestamp, clock_error>
 //   auto received = peer.receive(*sent);         // larger than *sent; refused if too far ahead
 //
 // As one number a timestamp is max(physical clock, last + 1, received + 1), as in the paper. The logical part counts
@@ -23,7 +23,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
@@ -33,9 +32,10 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The options of a hybrid clock.
 struct hybrid_clock_options {
@@ -90,7 +90,7 @@ public:
     hybrid_logical_clock& operator=(const hybrid_logical_clock&) = delete;
 
     /// Returns the timestamp of a local event, or of a message that you send.
-    [[nodiscard]] constexpr std::expected<hybrid_timestamp, clock_error> now() {
+    [[nodiscard]] constexpr expected<hybrid_timestamp, clock_error> now() {
         const auto now = clock_.now();
         if (detail::hybrid_rules::goes_on(last_, now)) [[likely]]
             return hybrid_timestamp::from_word(++last_);
@@ -98,28 +98,27 @@ public:
     }
 
     /// Returns the timestamp of the receipt of a message that was sent at `remote`.
-    [[nodiscard]] constexpr std::expected<hybrid_timestamp, clock_error> receive(
+    [[nodiscard]] constexpr expected<hybrid_timestamp, clock_error> receive(
         hybrid_timestamp remote) {
         return issue(remote, clock_.now());
     }
 
     /// Reads the mark again after it could not be read. Otherwise it does nothing.
-    constexpr std::expected<void, clock_error> resume();
+    constexpr expected<void, clock_error> resume();
 
 private:
     template <class Time>
-    constexpr std::expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote,
-                                                                 Time now) {
+    constexpr expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote, Time now) {
         if constexpr (detail::keeps_mark<Mark>) {
             if (broken_.has_value()) [[unlikely]]
-                return std::unexpected(*broken_);
+                return unexpected(*broken_);
         }
         const auto word = rules_.next(last_, remote, now);
         if (!word.has_value()) [[unlikely]]
-            return std::unexpected(word.error());
+            return unexpected(word.error());
         if constexpr (detail::keeps_mark<Mark>) {
             if (!cover(*word >> 16)) [[unlikely]]
-                return std::unexpected(clock_error{clock_errc::mark_failed});
+                return unexpected(clock_error{clock_errc::mark_failed});
         }
         last_ = *word;
         return hybrid_timestamp::from_word(last_);
@@ -167,7 +166,7 @@ public:
     atomic_hybrid_logical_clock& operator=(const atomic_hybrid_logical_clock&) = delete;
 
     /// \copydoc hybrid_logical_clock::now
-    [[nodiscard]] std::expected<hybrid_timestamp, clock_error> now() {
+    [[nodiscard]] expected<hybrid_timestamp, clock_error> now() {
         std::uint64_t last = last_.load(std::memory_order_acquire);
         const auto now = clock_.now();
         while (detail::hybrid_rules::goes_on(last, now)) [[likely]] {
@@ -180,20 +179,20 @@ public:
     }
 
     /// \copydoc hybrid_logical_clock::receive
-    [[nodiscard]] std::expected<hybrid_timestamp, clock_error> receive(hybrid_timestamp remote) {
+    [[nodiscard]] expected<hybrid_timestamp, clock_error> receive(hybrid_timestamp remote) {
         const std::uint64_t last = last_.load(std::memory_order_acquire);
         return issue(remote, last, clock_.now());
     }
 
     /// \copydoc hybrid_logical_clock::resume
     /// Thread safety: none; call it while no other thread uses the clock.
-    std::expected<void, clock_error> resume();
+    expected<void, clock_error> resume();
 
 private:
     template <class Time>
-    std::expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote, std::uint64_t last,
-                                                       Time now);
-    std::expected<void, clock_error> cover(std::uint64_t physical);
+    expected<hybrid_timestamp, clock_error> issue(hybrid_timestamp remote, std::uint64_t last,
+                                                  Time now);
+    expected<void, clock_error> cover(std::uint64_t physical);
 
     typename Sharing::template cell<std::uint64_t> last_{0};  // what was issued last
     detail::hybrid_rules rules_;
@@ -208,7 +207,7 @@ private:
 // --- details ---------------------------------------------------------------------------------------
 
 template <wall_clock Clock, high_water_mark Mark>
-constexpr std::expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
+constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_ != 0) return {};
         const auto mark = mark_.load();
@@ -224,14 +223,14 @@ constexpr std::expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::re
         }
         if (broken_.has_value()) {
             last_ = detail::hybrid_rules::no_word;
-            return std::unexpected(*broken_);
+            return unexpected(*broken_);
         }
     }
     return {};
 }
 
 template <wall_clock Clock, high_water_mark Mark, class Sharing>
-std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
+expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_.load(std::memory_order_relaxed) != 0) return {};
         const auto mark = mark_.load();
@@ -247,7 +246,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
         }
         if (broken_.has_value()) {
             last_.store(detail::hybrid_rules::no_word, std::memory_order_relaxed);
-            return std::unexpected(*broken_);
+            return unexpected(*broken_);
         }
     }
     return {};
@@ -255,18 +254,17 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
 
 template <wall_clock Clock, high_water_mark Mark, class Sharing>
 template <class Time>
-std::expected<hybrid_timestamp, clock_error>
-atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(hybrid_timestamp remote,
-                                                         std::uint64_t last, Time now) {
+expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(
+    hybrid_timestamp remote, std::uint64_t last, Time now) {
     if constexpr (detail::keeps_mark<Mark>) {
         if (broken_.has_value()) [[unlikely]]
-            return std::unexpected(*broken_);
+            return unexpected(*broken_);
     }
     for (bool is_fresh = false;;) {
         const auto word = rules_.next(last, remote, now);
         if (!word.has_value()) [[unlikely]] {
             // Other threads may have moved the word beyond an old reading of the clock: read it again.
-            if (is_fresh) return std::unexpected(word.error());
+            if (is_fresh) return unexpected(word.error());
             last = last_.load(std::memory_order_acquire);
             now = clock_.now();
             is_fresh = true;
@@ -275,7 +273,7 @@ atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(hybrid_timestamp remote
         if constexpr (detail::keeps_mark<Mark>) {
             const auto covered = cover(*word >> 16);
             if (!covered.has_value()) [[unlikely]]
-                return std::unexpected(covered.error());
+                return unexpected(covered.error());
         }
         if (last_.compare_exchange_weak(last, *word, std::memory_order_acq_rel,
                                         std::memory_order_acquire)) [[likely]] {
@@ -286,7 +284,7 @@ atomic_hybrid_logical_clock<Clock, Mark, Sharing>::issue(hybrid_timestamp remote
 }
 
 template <wall_clock Clock, high_water_mark Mark, class Sharing>
-std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::cover(
+expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::cover(
     std::uint64_t physical) {
     const auto is_far = [&] {
         return rules_.is_far_from(physical, marked_.load(std::memory_order_acquire));
@@ -297,7 +295,7 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
     if (is_far()) return {};
     if (!marking_.try_acquire()) {
         if (is_covered()) return {};
-        return std::unexpected(clock_error{clock_errc::mark_busy});
+        return unexpected(clock_error{clock_errc::mark_busy});
     }
     if (!is_far()) {
         const std::uint64_t target = rules_.target_of(physical);
@@ -306,8 +304,8 @@ std::expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharin
         }
     }
     marking_.release();
-    if (!is_covered()) return std::unexpected(clock_error{clock_errc::mark_failed});
+    if (!is_covered()) return unexpected(clock_error{clock_errc::mark_failed});
     return {};
 }
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

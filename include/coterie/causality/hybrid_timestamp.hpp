@@ -16,7 +16,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -26,9 +25,10 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// A timestamp of a hybrid clock: milliseconds, and a counter within them.
 ///
@@ -43,7 +43,7 @@ public:
     constexpr hybrid_timestamp() = default;
 
     /// Makes a timestamp of both parts. Errors: before_epoch, time_exhausted (48 bits).
-    [[nodiscard]] static constexpr std::expected<hybrid_timestamp, clock_errc> compose(
+    [[nodiscard]] static constexpr expected<hybrid_timestamp, clock_errc> compose(
         sys_milliseconds physical, std::uint16_t logical) noexcept;
 
     /// Makes a timestamp of a 64-bit number: the physical part above, the logical one below. Any number is one.
@@ -74,7 +74,7 @@ public:
     /// Reads the text that `to_chars` writes.
     /// Errors: wrong_length, if a part or the comma is missing, or if the text is too long; invalid_character;
     /// not_canonical, for a leading zero; out_of_range, for more than 48 or 16 bits.
-    [[nodiscard]] static constexpr std::expected<hybrid_timestamp, parse_error> parse(
+    [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse(
         std::string_view text) noexcept;
 
     /// Returns the value of std::hash.
@@ -92,12 +92,12 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-constexpr std::expected<hybrid_timestamp, clock_errc> hybrid_timestamp::compose(
+constexpr expected<hybrid_timestamp, clock_errc> hybrid_timestamp::compose(
     sys_milliseconds physical, std::uint16_t logical) noexcept {
     const std::int64_t count = physical.time_since_epoch().count();
-    if (count < 0) return std::unexpected(clock_errc::before_epoch);
+    if (count < 0) return unexpected(clock_errc::before_epoch);
     const auto ms = static_cast<std::uint64_t>(count);
-    if (ms > max_physical) return std::unexpected(clock_errc::time_exhausted);
+    if (ms > max_physical) return unexpected(clock_errc::time_exhausted);
     return hybrid_timestamp(ms << 16 | logical);
 }
 
@@ -161,21 +161,21 @@ constexpr char* hybrid_timestamp::to_chars(std::span<char, max_text_size> out) c
     return sink.end;
 }
 
-constexpr std::expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
+constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
     std::string_view text) noexcept {
     if (text.size() > max_text_size) {
-        return std::unexpected(parse_error{parse_errc::wrong_length, max_text_size});
+        return unexpected(parse_error{parse_errc::wrong_length, max_text_size});
     }
     detail::decimal_parts parts{text};
     const std::uint64_t physical = parts.number(max_physical, ',');
     const std::uint64_t logical = parts.number(0xFFFF, '\0');
-    if (parts.error.has_value()) return std::unexpected(*parts.error);
+    if (parts.error.has_value()) return unexpected(*parts.error);
     return hybrid_timestamp(physical << 16 | logical);
 }
 
 constexpr std::string hybrid_timestamp::to_string() const { return coterie::to_string(*this); }
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// \copydoc coterie::causality::hybrid_timestamp::hash
 template <>

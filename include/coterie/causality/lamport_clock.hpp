@@ -7,7 +7,7 @@
 // clock to see which events are concurrent. Take a hybrid clock if the order should also follow the time of day.
 //
 //   causality::lamport_clock here, there;
-//   auto sent = here.tick();                  // std::expected<std::uint64_t, causality::clock_errc>
+//   auto sent = here.tick();                  // expected<std::uint64_t, causality::clock_errc>
 //   auto received = there.receive(*sent);     // larger than *sent, and than all of `there` before
 //   causality::lamport_timestamp<std::uint32_t> unique{*received, 7};   // with the replica 7: no two are equal
 //
@@ -21,14 +21,14 @@
 #include <atomic>
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <limits>
 
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/lamport_timestamp.hpp>  // IWYU pragma: export
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 namespace detail {
 
@@ -48,17 +48,17 @@ public:
     explicit constexpr lamport_clock(std::uint64_t time) noexcept : time_(time) {}
 
     /// Counts a local event, or a message that you send. Returns: its time, which goes with the message.
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> tick() noexcept {
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> tick() noexcept {
         return receive(std::uint64_t{0});
     }
 
     /// Counts the receipt of a message that was sent at `remote`. Returns: the time of the receipt.
     /// Errors: remote_too_far_ahead, if `remote` is more than `max_ahead` after the last event here.
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept;
     /// Takes a signed time. A negative one is before all events.
     template <std::signed_integral Time>
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_errc> receive(
         Time remote, std::uint64_t max_ahead = detail::any_lamport_time) noexcept {
         return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
     }
@@ -90,15 +90,15 @@ public:
     basic_atomic_lamport_clock& operator=(const basic_atomic_lamport_clock&) = delete;
 
     /// \copydoc lamport_clock::tick
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> tick() noexcept {
+    [[nodiscard]] expected<std::uint64_t, clock_errc> tick() noexcept {
         return receive(std::uint64_t{0});
     }
 
     /// \copydoc lamport_clock::receive
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] expected<std::uint64_t, clock_errc> receive(
         std::uint64_t remote, std::uint64_t max_ahead = any_lamport_time) noexcept;
     template <std::signed_integral Time>
-    [[nodiscard]] std::expected<std::uint64_t, clock_errc> receive(
+    [[nodiscard]] expected<std::uint64_t, clock_errc> receive(
         Time remote, std::uint64_t max_ahead = any_lamport_time) noexcept {
         return receive(static_cast<std::uint64_t>(remote < 0 ? 0 : remote), max_ahead);
     }
@@ -122,19 +122,20 @@ using atomic_lamport_clock = detail::basic_atomic_lamport_clock<coterie::detail:
 namespace detail {
 
 /// The time after `time` and `remote`.
-constexpr std::expected<std::uint64_t, clock_errc> next_lamport_time(
-    std::uint64_t time, std::uint64_t remote, std::uint64_t max_ahead) noexcept {
+constexpr expected<std::uint64_t, clock_errc> next_lamport_time(std::uint64_t time,
+                                                                std::uint64_t remote,
+                                                                std::uint64_t max_ahead) noexcept {
     if (time < remote && remote - time > max_ahead) {
-        return std::unexpected(clock_errc::remote_too_far_ahead);
+        return unexpected(clock_errc::remote_too_far_ahead);
     }
     const std::uint64_t last = time < remote ? remote : time;
-    if (last == any_lamport_time) return std::unexpected(clock_errc::counter_exhausted);
+    if (last == any_lamport_time) return unexpected(clock_errc::counter_exhausted);
     return last + 1;
 }
 
 }  // namespace detail
 
-constexpr std::expected<std::uint64_t, clock_errc> lamport_clock::receive(
+constexpr expected<std::uint64_t, clock_errc> lamport_clock::receive(
     std::uint64_t remote, std::uint64_t max_ahead) noexcept {
     const auto next = detail::next_lamport_time(time_, remote, max_ahead);
     if (next.has_value()) time_ = *next;
@@ -142,9 +143,8 @@ constexpr std::expected<std::uint64_t, clock_errc> lamport_clock::receive(
 }
 
 template <class Sharing>
-inline std::expected<std::uint64_t, clock_errc>
-detail::basic_atomic_lamport_clock<Sharing>::receive(std::uint64_t remote,
-                                                     std::uint64_t max_ahead) noexcept {
+inline expected<std::uint64_t, clock_errc> detail::basic_atomic_lamport_clock<Sharing>::receive(
+    std::uint64_t remote, std::uint64_t max_ahead) noexcept {
     std::uint64_t last = time_.load(std::memory_order_acquire);
     auto next = detail::next_lamport_time(last, remote, max_ahead);
     while (next.has_value() && !time_.compare_exchange_weak(last, *next, std::memory_order_acq_rel,
@@ -154,4 +154,4 @@ detail::basic_atomic_lamport_clock<Sharing>::receive(std::uint64_t remote,
     return next;
 }
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

@@ -6,13 +6,13 @@
 
 #include <compare>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// A unique timestamp: the time of a Lamport clock and the replica's name.
 ///
@@ -26,7 +26,7 @@ struct lamport_timestamp {
     friend constexpr auto operator<=>(const lamport_timestamp&, const lamport_timestamp&) = default;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// The time as a varint, then the replica.
 template <coterie::encodable Replica>
@@ -37,7 +37,7 @@ struct coterie::codec<coterie::causality::lamport_timestamp<Replica>> {
         w.varint(x.time);
         encode_to(w, x.replica);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.time = r.varint();
         x.replica = r.value<Replica>();

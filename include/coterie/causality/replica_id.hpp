@@ -23,7 +23,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/hashable.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// A type that can name replicas: a value with a total order and a std::hash.
 template <class R>
@@ -60,7 +60,7 @@ struct replica_id {
     friend constexpr auto operator<=>(const replica_id&, const replica_id&) = default;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 template <>
 struct std::hash<coterie::causality::replica_id> {

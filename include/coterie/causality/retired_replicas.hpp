@@ -9,7 +9,7 @@
 //   2. No element of it is left: is_done_with(r, last) is true for the state of each member.
 //   3. All members agree on that, by consensus or by an operator. Then each member notes it:
 //
-//   retired.retire(r, last);                  // std::expected<void, causality_errc>
+//   retired.retire(r, last);                  // expected<void, causality_errc>
 //   state.forget(retired);                    // r is gone from the context
 //   state.merge(theirs, retired);             // and stays gone, even if `theirs` still has it
 //
@@ -18,7 +18,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
@@ -26,9 +25,10 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The replicas that are gone for good, with their last events.
 ///
@@ -39,11 +39,11 @@ class retired_replicas {
 public:
     /// Notes that a replica is gone after `last` events. Requires: last > 0.
     /// Errors: retired_otherwise, if another number was noted; counter_exhausted, if `last` is above max_counter.
-    std::expected<void, causality_errc> retire(const Replica& r, std::uint64_t last) {
-        if (last > max_counter) return std::unexpected(causality_errc::counter_exhausted);
+    expected<void, causality_errc> retire(const Replica& r, std::uint64_t last) {
+        if (last > max_counter) return unexpected(causality_errc::counter_exhausted);
         const auto noted = last_of(r);
         if (noted.has_value() && *noted != last) {
-            return std::unexpected(causality_errc::retired_otherwise);
+            return unexpected(causality_errc::retired_otherwise);
         }
         last_.raise(r, last);
         return {};
@@ -96,7 +96,7 @@ private:
     version_vector<Replica> last_;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// A version vector of the last events.
 template <coterie::encodable Replica>
@@ -104,7 +104,7 @@ struct coterie::codec<coterie::causality::retired_replicas<Replica>> {
     using retired = causality::retired_replicas<Replica>;
 
     static void encode(writer& w, const retired& x) { encode_to(w, x.last_); }
-    static std::expected<retired, decode_error> decode(reader& r) {
+    static expected<retired, decode_error> decode(reader& r) {
         auto last = r.value<causality::version_vector<Replica>>();
         retired x;
         x.last_ = std::move(last);

@@ -17,7 +17,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 #include <vector>
 
@@ -26,8 +25,9 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The events that each member has seen, and so those that all have seen.
 ///
@@ -45,18 +45,16 @@ public:
     /// Notes the events that a member has seen without a gap. Call it for this member too. Older news changes nothing.
     /// Requires: the state with this context has been merged here.
     /// Errors: unknown_member.
-    std::expected<void, causality_errc> observe(const Member& m,
-                                                const version_vector<Replica>& seen) {
+    expected<void, causality_errc> observe(const Member& m, const version_vector<Replica>& seen) {
         for (auto& [member, known] : members_) {
             if (!(member == m)) continue;
             known.merge(seen);
             return {};
         }
-        return std::unexpected(causality_errc::unknown_member);
+        return unexpected(causality_errc::unknown_member);
     }
     /// \copydoc observe
-    std::expected<void, causality_errc> observe(const Member& m,
-                                                const causal_context<Replica>& seen) {
+    expected<void, causality_errc> observe(const Member& m, const causal_context<Replica>& seen) {
         return observe(m, seen.contiguous());
     }
 
@@ -108,4 +106,4 @@ private:
     std::vector<std::pair<Member, version_vector<Replica>>> members_;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

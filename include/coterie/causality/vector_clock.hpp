@@ -18,16 +18,16 @@
 
 #include <compare>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// Shows which of two events knew of the other, or that neither did.
 ///
@@ -48,9 +48,9 @@ public:
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
 
     /// Counts an event of `r`. Returns: the name of the event. Errors: counter_exhausted; then nothing changes.
-    std::expected<dot<Replica>, causality_errc> increment(const Replica& r) {
+    expected<dot<Replica>, causality_errc> increment(const Replica& r) {
         const std::uint64_t counter = events_.at(r);
-        if (counter >= max_counter) return std::unexpected(causality_errc::counter_exhausted);
+        if (counter >= max_counter) return unexpected(causality_errc::counter_exhausted);
         events_.raise(r, counter + 1);
         return dot<Replica>{r, counter + 1};
     }
@@ -81,7 +81,7 @@ private:
     version_vector<Replica> events_;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// As a version vector.
 template <coterie::encodable Replica>
@@ -89,9 +89,9 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
     using clock = causality::vector_clock<Replica>;
 
     static void encode(writer& w, const clock& c) { encode_to(w, c.events()); }
-    static std::expected<clock, decode_error> decode(reader& r) {
+    static expected<clock, decode_error> decode(reader& r) {
         auto events = r.read<causality::version_vector<Replica>>();
-        if (!events.has_value()) return std::unexpected(events.error());
+        if (!events.has_value()) return unexpected(events.error());
         return clock(std::move(*events));
     }
 };

@@ -16,7 +16,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 #include <vector>
 
@@ -26,9 +25,10 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The number of events of each replica that somebody has seen.
 ///
@@ -106,7 +106,7 @@ private:
     detail::counter_table<Replica> seen_;
 };
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 /// A table of replicas and counters, sorted; each state has one encoding.
 template <coterie::encodable Replica>
@@ -114,9 +114,9 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
     using vector = causality::version_vector<Replica>;
 
     static void encode(writer& w, const vector& v) { v.seen_.encode(w); }
-    static std::expected<vector, decode_error> decode(reader& r) {
+    static expected<vector, decode_error> decode(reader& r) {
         auto table = causality::detail::counter_table<Replica>::decode(r, causality::max_counter);
-        if (!table.has_value()) return std::unexpected(table.error());
+        if (!table.has_value()) return unexpected(table.error());
         vector v;
         v.seen_ = std::move(*table);
         return v;

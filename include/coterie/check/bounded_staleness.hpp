@@ -25,7 +25,7 @@
 #include <coterie/check/versioned_access.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// Checks that reads lag by at most a time.
 ///
@@ -126,4 +126,4 @@ verdict stale_by_at_most(std::size_t versions,
         });
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -20,7 +20,7 @@
 #include <coterie/check/history.hpp>
 #include <coterie/check/verdict.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// A message that a node received. `clock` is the vector clock of its send, which its sender has counted.
 template <causality::replica_name Replica = causality::replica_id>
@@ -80,4 +80,4 @@ verdict causal_order(std::span<const delivery<Replica>> log) {
     return {};
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -20,7 +20,7 @@
 #include <coterie/check/history.hpp>
 #include <coterie/check/verdict.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The state of a replica at one moment, and the changes that it has seen.
 ///
@@ -56,4 +56,4 @@ template <class Seen, class State>
     return {};
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -12,7 +12,7 @@
 
 #include <coterie/check/detail/text_of.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a counter.
 enum class counter_call : std::uint8_t {
@@ -73,4 +73,4 @@ struct counter_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -20,7 +20,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The number of a client: a node, a thread or a session.
 using client_id = std::uint64_t;
@@ -128,4 +128,4 @@ private:
     std::vector<value_type> operations_;
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -16,7 +16,7 @@
 #include <coterie/check/detail/text_of.hpp>
 #include <coterie/check/model.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The input of a call to one of many objects: its key, and the call.
 template <class Key, class Input>
@@ -123,4 +123,4 @@ struct independent {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -13,7 +13,7 @@
 #include <coterie/check/detail/text_of.hpp>
 #include <coterie/core/printable.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a key-value store.
 enum class key_value_call : std::uint8_t {
@@ -94,4 +94,4 @@ struct key_value_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -36,7 +36,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/printable.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The limits of one call.
 ///
@@ -411,4 +411,4 @@ answer is_linearizable(const history_of<M>& h, const M& m, const search_limits& 
     return detail::judge(h, m, limits, false).answer;
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

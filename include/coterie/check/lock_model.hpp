@@ -20,7 +20,7 @@
 #include <coterie/check/detail/held_bytes.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a lock with fencing tokens, and of the resource that it guards.
 enum class lock_call : std::uint8_t {
@@ -166,4 +166,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

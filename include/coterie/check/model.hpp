@@ -25,7 +25,7 @@
 
 #include <coterie/check/history.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 namespace detail {
 
@@ -131,4 +131,4 @@ concept described_model =
 template <class M>
 using history_of = history<typename M::input, typename M::output>;
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a mutex.
 enum class mutex_call : std::uint8_t {
@@ -49,4 +49,4 @@ struct mutex_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -16,7 +16,7 @@
 #include <coterie/check/detail/text_of.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a queue.
 enum class queue_call : std::uint8_t {
@@ -83,4 +83,4 @@ struct queue_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -3,7 +3,7 @@
 
 // Makes histories from the files of Jepsen, Maelstrom and porcupine. recorded_events.hpp lists the formats.
 //
-//   const auto h = check::parse_register_log(text);       // std::expected<history, recorded_error>
+//   const auto h = check::parse_register_log(text);       // expected<history, recorded_error>
 //   if (h) check::linearizable(*h, check::recorded_register());
 //
 //   const auto events = check::parse_events(text);        // or of whatever the calls are of
@@ -16,7 +16,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,8 +33,9 @@
 #include <coterie/check/recorded_models.hpp>
 #include <coterie/check/recorded_value.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The meaning of a call that ended with `:fail`.
 enum class failed_calls : std::uint8_t {
@@ -59,15 +59,15 @@ enum class failed_calls : std::uint8_t {
 ///
 /// Errors: the first event that does not fit, with its line. Complexity: n log n, for n events.
 template <model M>
-[[nodiscard]] std::expected<history_of<M>, recorded_error> history_from(
+[[nodiscard]] expected<history_of<M>, recorded_error> history_from(
     const recorded_events& recorded, failed_calls failed = failed_calls::did_not_happen);
 
 /// Reads a history of registers. Errors and complexity: those of parse_events() and history_from().
-[[nodiscard]] inline std::expected<history_of<recorded_register>, recorded_error>
-parse_register_log(std::string_view text, failed_calls failed = failed_calls::did_not_happen);
+[[nodiscard]] inline expected<history_of<recorded_register>, recorded_error> parse_register_log(
+    std::string_view text, failed_calls failed = failed_calls::did_not_happen);
 
 /// Reads a history of a key-value store, as parse_register_log() does.
-[[nodiscard]] inline std::expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
+[[nodiscard]] inline expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
     std::string_view text);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -157,7 +157,7 @@ public:
     history_maker(const recorded_events& recorded, failed_calls failed)
         : recorded_(&recorded), failed_(failed), place_(key_place_of(recorded)) {}
 
-    std::expected<history_of<M>, recorded_error> make() {
+    expected<history_of<M>, recorded_error> make() {
         for (const auto& [process, id] : client_numbers(*recorded_)) clients_[process].id = id;
         for (const recorded_event& e : recorded_->events) {
             now_ = std::max(now_ + std::chrono::nanoseconds(1),
@@ -165,14 +165,14 @@ public:
             if (!e.is_of_client()) continue;
             const auto added = add(e, clients_.find(e.process)->second);
             if (!added.has_value())
-                return std::unexpected(recorded_error{added.error(), e.line, e.column});
+                return unexpected(recorded_error{added.error(), e.line, e.column});
         }
         for (const auto& [process, c] : clients_)
             if (c.open != nullptr && is_drain(*c.open))
-                return std::unexpected(
+                return unexpected(
                     recorded_error{recorded_errc::unknown_drain, c.open->line, c.open->column});
         if (!is_anything_invoked_)
-            return std::unexpected(
+            return unexpected(
                 recorded_error{recorded_errc::no_operations,
                                recorded_->events.empty() ? 1 : recorded_->events.back().line});
         return std::move(result_);
@@ -204,14 +204,14 @@ private:
     parsed<void> add(const recorded_event& e, client& c) {
         recorded_call said = call_of(e, place_);
         if (e.type == event_type::invoke) {
-            if (c.open != nullptr) return std::unexpected(recorded_errc::already_open);
-            if (!is_clear(said.key)) return std::unexpected(recorded_errc::unclear_key);
+            if (c.open != nullptr) return unexpected(recorded_errc::already_open);
+            if (!is_clear(said.key)) return unexpected(recorded_errc::unclear_key);
             is_anything_invoked_ = c.has_invoked = true;
             c.open = &e;
             c.since = now_;
             if (is_drain(e)) return {};
             auto in = calls_of<M>::invoked(said);
-            if (!in.has_value()) return std::unexpected(in.error());
+            if (!in.has_value()) return unexpected(in.error());
             c.operation = result_.invoke(c.id, std::move(*in), now_);
             return {};
         }
@@ -219,7 +219,7 @@ private:
         // A process that has crashed may say so again, and any process may log what is no call.
         if (e.type == event_type::info && (c.has_invoked || !is_one_of(e.call, all_calls)))
             return {};
-        return std::unexpected(recorded_errc::nothing_open);
+        return unexpected(recorded_errc::nothing_open);
     }
 
     parsed<void> end(const recorded_event& e, recorded_call said, client& c) {
@@ -228,13 +228,13 @@ private:
         said.repeats_call = said.value == asked.value || e.value == invoked.value;
         const bool is_same_object = said.key.is_nil() || said.key == asked.key;
         if ((!e.call.empty() && e.call != invoked.call) || !is_same_object)
-            return std::unexpected(recorded_errc::wrong_operation);
+            return unexpected(recorded_errc::wrong_operation);
         if (is_drain(invoked)) return drain(e, said, asked.key, c);
         if (e.type == event_type::info) return {};
         const auto& in = result_[c.operation].input;
         if (e.type == event_type::ok) {
             auto out = calls_of<M>::answered(in, said);
-            if (!out.has_value()) return std::unexpected(out.error());
+            if (!out.has_value()) return unexpected(out.error());
             result_.complete(c.operation, std::move(*out), now_);
             return {};
         }
@@ -253,11 +253,11 @@ private:
                        [[maybe_unused]] const recorded_value& key,
                        [[maybe_unused]] const client& c) {
         if constexpr (std::is_same_v<typename M::input, recorded_queue::input>) {
-            if (e.type == event_type::info) return std::unexpected(recorded_errc::unknown_drain);
+            if (e.type == event_type::info) return unexpected(recorded_errc::unknown_drain);
             if (e.type == event_type::fail) return {};
             const recorded_value taken = said.value.value_or(recorded_value());
             if (!taken.is_nil() && !taken.is_sequence())
-                return std::unexpected(recorded_errc::wrong_value);
+                return unexpected(recorded_errc::wrong_value);
             for (recorded_value& x : taken.elements())
                 result_.complete(result_.invoke(c.id, {key, {}}, c.since), std::move(x), now_);
         }
@@ -318,23 +318,23 @@ inline recorded_object object_of(const recorded_events& recorded) {
 }
 
 template <model M>
-std::expected<history_of<M>, recorded_error> history_from(const recorded_events& recorded,
-                                                          failed_calls failed) {
+expected<history_of<M>, recorded_error> history_from(const recorded_events& recorded,
+                                                     failed_calls failed) {
     return detail::history_maker<M>(recorded, failed).make();
 }
 
-inline std::expected<history_of<recorded_register>, recorded_error> parse_register_log(
+inline expected<history_of<recorded_register>, recorded_error> parse_register_log(
     std::string_view text, failed_calls failed) {
     const auto recorded = parse_events(text);
-    if (!recorded.has_value()) return std::unexpected(recorded.error());
+    if (!recorded.has_value()) return unexpected(recorded.error());
     return history_from<recorded_register>(*recorded, failed);
 }
 
-inline std::expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
+inline expected<history_of<key_value_model>, recorded_error> parse_key_value_log(
     std::string_view text) {
     const auto recorded = parse_events(text);
-    if (!recorded.has_value()) return std::unexpected(recorded.error());
+    if (!recorded.has_value()) return unexpected(recorded.error());
     return history_from<key_value_model>(*recorded);
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -8,7 +8,7 @@
 
 #include <coterie/core/error.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The reasons why a recorded history could not be read.
 enum class recorded_errc : std::uint8_t {
@@ -107,4 +107,4 @@ struct recorded_error {
     friend constexpr bool operator==(const recorded_error&, const recorded_error&) = default;
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -13,7 +13,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,8 +28,9 @@
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/recorded_value.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The type of a recorded event.
 enum class event_type : std::uint8_t {
@@ -87,12 +87,11 @@ struct recorded_events {
 /// Errors: a fault, with its line. A text without events is an error. So is a line that resembles an event, a field that
 /// may hold an outcome, and an order that stays open. Complexity: n log n, for a text of n bytes. Memory: in proportion to
 /// the text.
-[[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
+[[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(
     std::string_view text, const std::vector<std::string>& ignored_fields);
 
 /// Reads the events of a text, and ignores no field by its name.
-[[nodiscard]] inline std::expected<recorded_events, recorded_error> parse_events(
-    std::string_view text) {
+[[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(std::string_view text) {
     return parse_events(text, {});
 }
 
@@ -148,7 +147,7 @@ public:
                (next.starts_with('#') && !next.starts_with("# ") && !next.starts_with("##"));
     }
 
-    std::expected<found_events, recorded_error> read() {
+    expected<found_events, recorded_error> read() {
         while (!in_.error().has_value()) {
             in_.take_left_out();
             if (in_.rest().starts_with("# ") || in_.rest().starts_with("//")) {
@@ -170,7 +169,7 @@ public:
         }
         if (!closers_.empty()) in_.fail(recorded_errc::truncated);
         if (found_.all.events.empty()) in_.fail(recorded_errc::no_events, in_.line(), 0);
-        if (const auto wrong = in_.error()) return std::unexpected(*wrong);
+        if (const auto wrong = in_.error()) return unexpected(*wrong);
         return std::move(found_);
     }
 
@@ -278,7 +277,7 @@ public:
     explicit event_line_reader(bool reads_times) : reads_times_(reads_times) {}
 
     /// Returns no events if the text has maps instead; first_map() is then their place.
-    std::expected<found_events, recorded_error> read(std::string_view text) {
+    expected<found_events, recorded_error> read(std::string_view text) {
         for (std::size_t number = 1; !text.empty(); ++number) {
             std::size_t end = 0;
             while (end < text.size() && !ends_line(text, end)) ++end;
@@ -288,15 +287,15 @@ public:
             text.remove_prefix(is_cut ? end : end + 1);
             last_line_ = number;
             if (!read_line(line, number, is_cut))
-                return std::unexpected(recorded_error{
+                return unexpected(recorded_error{
                     is_cut ? recorded_errc::truncated : recorded_errc::not_an_event, number});
         }
         // Lines in another format are faults beside events that are lines, and above the first map.
         const bool has_maps = found_.all.events.empty() && !first_map_.empty();
         if (foreign_line_ != 0 && (has_maps ? foreign_line_ < map_line_ : true))
-            return std::unexpected(recorded_error{recorded_errc::not_an_event, foreign_line_});
+            return unexpected(recorded_error{recorded_errc::not_an_event, foreign_line_});
         if (found_.all.events.empty() && !has_maps)
-            return std::unexpected(recorded_error{recorded_errc::no_events, last_line_});
+            return unexpected(recorded_error{recorded_errc::no_events, last_line_});
         return std::move(found_);
     }
 
@@ -442,8 +441,8 @@ private:
 };
 
 /// Reads a text as maps if it begins so, else as lines; or else as maps below a title, or in a fence of Markdown.
-inline std::expected<found_events, recorded_error> events_of(
-    std::string_view text, const std::vector<std::string>& ignored) {
+inline expected<found_events, recorded_error> events_of(std::string_view text,
+                                                        const std::vector<std::string>& ignored) {
     if (event_map_reader::knows(text)) return event_map_reader(text, 1, ignored).read();
     event_line_reader lines(std::find(ignored.begin(), ignored.end(), "time") == ignored.end());
     auto found = lines.read(text);
@@ -473,7 +472,7 @@ inline std::optional<recorded_error> skip_other_fields(found_events& found) {
     return fields.error();
 }
 
-inline std::expected<recorded_events, recorded_error> in_order(found_events found) {
+inline expected<recorded_events, recorded_error> in_order(found_events found) {
     std::vector<recorded_event>& events = found.all.events;
     std::vector<event_place> places;
     places.reserve(events.size());
@@ -484,10 +483,10 @@ inline std::expected<recorded_events, recorded_error> in_order(found_events foun
     }
     event_order order(places);
     const auto clock = take_other_times(places, found.fields);
-    if (!clock.has_value()) return std::unexpected(clock.error());
-    if (const auto wrong = skip_other_fields(found)) return std::unexpected(*wrong);
+    if (!clock.has_value()) return unexpected(clock.error());
+    if (const auto wrong = skip_other_fields(found)) return unexpected(*wrong);
     const auto by_time = order.sort();
-    if (!by_time.has_value()) return std::unexpected(with_field(by_time.error(), *clock));
+    if (!by_time.has_value()) return unexpected(with_field(by_time.error(), *clock));
     std::vector<recorded_event> sorted;
     sorted.reserve(events.size());
     for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
@@ -498,14 +497,14 @@ inline std::expected<recorded_events, recorded_error> in_order(found_events foun
 
 }  // namespace detail
 
-inline std::expected<recorded_events, recorded_error> parse_events(
+inline expected<recorded_events, recorded_error> parse_events(
     std::string_view text, const std::vector<std::string>& ignored_fields) {
     const bool is_utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
     const std::string plain = is_utf16 ? detail::without_markup(detail::utf8_of_utf16(text))
                                        : detail::without_markup(text);
     auto found = detail::events_of(plain, ignored_fields);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     return detail::in_order(std::move(*found));
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

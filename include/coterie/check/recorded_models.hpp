@@ -19,7 +19,7 @@
 #include <coterie/check/unordered_queue_model.hpp>
 #include <coterie/check/whole_set_model.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// A register of recorded values. It holds nil at first, unless `at_first` says otherwise.
 struct register_with_value : register_model<recorded_value> {
@@ -79,4 +79,4 @@ auto with_model_of(recorded_object object, F&& f) {
     return f(recorded_register());
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

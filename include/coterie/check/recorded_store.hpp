@@ -17,7 +17,7 @@
 #include <coterie/check/recorded_value.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The kind of a step in a transaction.
 enum class store_call : std::uint8_t {
@@ -119,4 +119,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -21,7 +21,7 @@
 
 #include <coterie/check/detail/edn_reader.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// A value of a recorded history: a number, a text, a name or a collection.
 ///
@@ -113,7 +113,7 @@ private:
     std::string text_ = "nil";
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check
 
 template <>
 struct std::hash<coterie::check::recorded_value> {

@@ -12,7 +12,7 @@
 
 #include <coterie/check/detail/text_of.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a register.
 enum class register_call : std::uint8_t {
@@ -95,4 +95,4 @@ struct register_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

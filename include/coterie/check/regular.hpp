@@ -25,7 +25,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// Checks whether a register is regular.
 ///
@@ -105,4 +105,4 @@ verdict regular(const history<register_input<T>, register_output<T>>& h) {
     return {};
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -19,7 +19,7 @@
 #include <coterie/check/verdict.hpp>
 #include <coterie/check/versioned_access.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// A log of accesses, in the order in which each client made them. Key: ordered.
 template <class Key, class Version>
@@ -108,4 +108,4 @@ verdict writes_follow_reads(session_log<Key, Version> log) {
                                     "wrote something that is not after what it had read");
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -13,7 +13,7 @@
 
 #include <coterie/check/detail/text_of.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a set that is asked for single elements.
 enum class set_call : std::uint8_t {
@@ -68,4 +68,4 @@ struct set_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -15,7 +15,7 @@
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/hash_key.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// Checks that no two completed operations gave the same id. Id: hashable. Complexity: linear, expected.
 template <class Input, class Id>
@@ -34,4 +34,4 @@ template <class Input, class Id>
     return {};
 }
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

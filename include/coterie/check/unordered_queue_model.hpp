@@ -18,7 +18,7 @@
 #include <coterie/check/queue_model.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// A queue that gives its elements in any order, empty at first.
 ///
@@ -88,4 +88,4 @@ struct unordered_queue_model {
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -12,7 +12,7 @@
 
 #include <coterie/check/history.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The answer of a checker.
 enum class answer : std::uint8_t {
@@ -53,4 +53,4 @@ inline verdict no(std::string reason, std::vector<operation_id> offending) {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -10,7 +10,7 @@
 #include <coterie/check/history.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The kind of an access: a read or a write.
 enum class access_kind : std::uint8_t {
@@ -35,4 +35,4 @@ struct versioned_access {
     // NOLINTEND(readability-redundant-member-init)
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

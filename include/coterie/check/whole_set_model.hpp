@@ -17,7 +17,7 @@
 #include <coterie/check/detail/text_of.hpp>
 #include <coterie/check/queue_model.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 /// The calls of a set that is read as a whole.
 enum class whole_set_call : std::uint8_t {
@@ -104,4 +104,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

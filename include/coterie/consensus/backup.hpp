@@ -3,7 +3,7 @@
 
 // A backup of a `replicated` state, from a node that goes on working. consensus/restore.hpp founds a cluster from it.
 //
-//   void save(std::expected<consensus::backup_part, consensus::backup_errc> part) {
+//   void save(expected<consensus::backup_part, consensus::backup_errc> part) {
 //       if (!part || !file.write(part->bytes)) return;                      // consensus/backup_file.hpp
 //       if (part->is_last) return void(file.commit());
 //       shared.continue_backup(part->number, save);
@@ -19,7 +19,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <utility>
@@ -36,9 +35,10 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The next bytes of a backup. The backup is all of its parts, one after another.
 struct backup_part {
@@ -70,7 +70,7 @@ public:
 
     bool is_asked = true;
     /// It is there from the event on, until the application takes it.
-    std::optional<std::expected<backup_part, backup_errc>> result;
+    std::optional<expected<backup_part, backup_errc>> result;
 
 private:
     using event = typename R::event;
@@ -171,9 +171,9 @@ private:
         encoding_ = std::vector<std::byte>();
     }
 
-    std::expected<backup_part, backup_errc> next_part() {
+    expected<backup_part, backup_errc> next_part() {
         has_ended_ = error_.has_value();
-        if (error_.has_value()) return std::unexpected(*error_);
+        if (error_.has_value()) return unexpected(*error_);
         backup_part part{
             .number = this->number, .bytes = std::exchange(head_, {}), .offset = sent_};
         const auto frames = rows_.part(taken_, most_part_bytes);
@@ -216,7 +216,7 @@ class backup_call : public task_call<backup_part, backup_errc> {
 public:
     explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
 
-    std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
+    expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
         return with_call_error(number_.has_value() ? state.continue_backup(*number_, now, out)
                                                    : state.backup(now, out));
     }
@@ -233,13 +233,13 @@ private:
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::backup(steady_time now, output& out)
-    -> std::expected<std::uint64_t, backup_errc> {
-    if (stopped_by_) return std::unexpected(backup_errc::node_stopped);
-    if (tasks_.all.size() >= most_tasks) return std::unexpected(backup_errc::busy);
+    -> expected<std::uint64_t, backup_errc> {
+    if (stopped_by_) return unexpected(backup_errc::node_stopped);
+    if (tasks_.all.size() >= most_tasks) return unexpected(backup_errc::busy);
     const result<std::uint64_t> confirmation = raft_.read(now, out);
     if (!confirmation.has_value())
-        return std::unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
-                                                                       : backup_errc::no_leader);
+        return unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
+                                                                  : backup_errc::no_leader);
     tasks_.all.push_back(new detail::backup_task<basic_replicated>(*this, *confirmation));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
@@ -248,12 +248,12 @@ auto basic_replicated<S, M>::backup(steady_time now, output& out)
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time now, output& out)
-    -> std::expected<std::uint64_t, backup_errc> {
-    if (stopped_by_) return std::unexpected(backup_errc::node_stopped);
+    -> expected<std::uint64_t, backup_errc> {
+    if (stopped_by_) return unexpected(backup_errc::node_stopped);
     settle(now, out);  // A backup whose last part was taken ends here.
     auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
-    if (task == nullptr || stopped_by_) return std::unexpected(backup_errc::interrupted);
-    if (task->is_asked || task->result.has_value()) return std::unexpected(backup_errc::busy);
+    if (task == nullptr || stopped_by_) return unexpected(backup_errc::interrupted);
+    if (task->is_asked || task->result.has_value()) return unexpected(backup_errc::busy);
     task->is_asked = true;
     settle(now, out);
     return number;
@@ -261,10 +261,10 @@ auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time n
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::take_backup_part(std::uint64_t number)
-    -> std::expected<backup_part, backup_errc> {
+    -> expected<backup_part, backup_errc> {
     auto* const task = detail::backup_task<basic_replicated>::find(*this, number);
-    if (task == nullptr) return std::unexpected(backup_errc::interrupted);
-    if (!task->result.has_value()) return std::unexpected(backup_errc::busy);
+    if (task == nullptr) return unexpected(backup_errc::interrupted);
+    if (!task->result.has_value()) return unexpected(backup_errc::busy);
     return *std::exchange(task->result, std::nullopt);
 }
 
@@ -281,4 +281,4 @@ void replicated_requests<Hosted, Machine, Event>::continue_backup(
             backup_errc::node_stopped);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

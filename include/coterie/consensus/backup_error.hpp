@@ -8,7 +8,7 @@
 
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// Why a backup cannot be made or restored.
 enum class backup_errc : std::uint8_t {
@@ -80,4 +80,4 @@ struct backup_error {
     }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

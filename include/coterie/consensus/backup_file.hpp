@@ -11,7 +11,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -19,17 +18,18 @@
 
 #include <coterie/consensus/backup_error.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// Returns the next bytes of a backup, or none at its end. They stay valid until the next call.
-using backup_source = callback<std::expected<std::span<const std::byte>, backup_error>()>;
+using backup_source = callback<expected<std::span<const std::byte>, backup_error>()>;
 
 namespace detail {
-[[nodiscard]] inline std::unexpected<backup_error> backup_file_error(const std::string& path,
-                                                                     file_errc why) {
-    return std::unexpected(backup_error{backup_errc::storage, path + ": " + describe(why)});
+[[nodiscard]] inline unexpected<backup_error> backup_file_error(const std::string& path,
+                                                                file_errc why) {
+    return unexpected(backup_error{backup_errc::storage, path + ": " + describe(why)});
 }
 }  // namespace detail
 
@@ -39,17 +39,16 @@ template <file_system Files>
                                              std::uint64_t offset = 0,
                                              std::uint64_t size = ~std::uint64_t{0}) {
     constexpr std::size_t buffer_bytes = std::size_t{256} << 10;
-    return
-        [&files, path = std::move(path), offset, size,
-         buffer = std::vector<std::byte>(
-             buffer_bytes)]() mutable -> std::expected<std::span<const std::byte>, backup_error> {
-            if (size < buffer.size()) buffer.resize(static_cast<std::size_t>(size));
-            const auto count = files.read(path, offset, buffer);
-            if (!count.has_value()) return detail::backup_file_error(path, count.error());
-            offset += *count;
-            size -= *count;
-            return std::span<const std::byte>(buffer).first(*count);
-        };
+    return [&files, path = std::move(path), offset, size,
+            buffer = std::vector<std::byte>(
+                buffer_bytes)]() mutable -> expected<std::span<const std::byte>, backup_error> {
+        if (size < buffer.size()) buffer.resize(static_cast<std::size_t>(size));
+        const auto count = files.read(path, offset, buffer);
+        if (!count.has_value()) return detail::backup_file_error(path, count.error());
+        offset += *count;
+        size -= *count;
+        return std::span<const std::byte>(buffer).first(*count);
+    };
 }
 
 /// Writes a temporary file, which replaces the file at a path only by `commit`. Otherwise the destructor removes it.
@@ -73,7 +72,7 @@ public:
     [[nodiscard]] const std::string& temporary_path() const noexcept { return temporary_; }
 
     /// Appends bytes. Errors: storage.
-    std::expected<void, backup_error> write(std::span<const std::byte> bytes) {
+    expected<void, backup_error> write(std::span<const std::byte> bytes) {
         if (state_.has_value()) note(files_->append(temporary_, bytes));
         unsynced_ += bytes.size();
         if (state_.has_value() && unsynced_ >= sync_bytes) {
@@ -83,7 +82,7 @@ public:
         return state_;
     }
     /// Makes the bytes durable, and gives them the path. Call it once, after the last part. Errors: storage.
-    std::expected<void, backup_error> commit() {
+    expected<void, backup_error> commit() {
         const std::size_t slash = path_.rfind('/');
         const std::string directory =
             slash == std::string::npos ? "." : path_.substr(0, slash == 0 ? 1 : slash);
@@ -97,7 +96,7 @@ private:
     // One sync of a huge file would hold up the log of a node on the same disk.
     static constexpr std::size_t sync_bytes = std::size_t{16} << 20;
 
-    void note(const std::expected<void, file_errc>& done) {
+    void note(const expected<void, file_errc>& done) {
         if (!done.has_value()) state_ = detail::backup_file_error(path_, done.error());
     }
 
@@ -105,7 +104,7 @@ private:
     std::string path_;
     std::string temporary_;
     std::size_t unsynced_ = 0;
-    std::expected<void, backup_error> state_;
+    expected<void, backup_error> state_;
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -9,7 +9,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -31,13 +30,14 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/raft_output.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 namespace detail {
 class disk_state;
@@ -70,7 +70,7 @@ public:
     using output = raft_output<Command, Event>;
     /// The result of a call that can be refused.
     template <class T>
-    using result = std::expected<T, raft_errc>;
+    using result = expected<T, raft_errc>;
     /// On a host, changes of membership and transfers of leadership also take a timeout and a callback.
     template <class Front>
     using hosted_calls = raft_calls<Front>;
@@ -325,7 +325,7 @@ private:
     result<void> take_outdated(const std::string& from, const message& m, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
-        return std::unexpected(why);
+        return unexpected(why);
     }
     [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
                                     persist_token after = 0) {
@@ -622,4 +622,4 @@ private:
     std::uint64_t snapshots_installed_ = 0;
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

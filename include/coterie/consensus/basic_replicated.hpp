@@ -8,7 +8,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -34,13 +33,14 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 class state_store;
 
@@ -204,7 +204,7 @@ public:
     using output = typename raft_type::output;
     /// The result of a call that can be refused.
     template <class T>
-    using result = std::expected<T, raft_errc>;
+    using result = expected<T, raft_errc>;
     /// On a host, commands, reads and changes of membership also take a timeout and a callback.
     template <class Front>
     using hosted_calls = replicated_calls<Front, Machine>;
@@ -255,32 +255,32 @@ public:
     result<std::uint64_t> read(steady_time now, output& out);
     /// Returns whether the leader may read its state at once, by its lease. See raft::read_by_lease.
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
-        if (stopped_by_) return std::unexpected(*stopped_by_);
+        if (stopped_by_) return unexpected(*stopped_by_);
         return raft_.read_by_lease(now);
     }
     /// Returns whether this node's state is at most `max_age` old. See raft::read_stale.
     [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const {
-        if (stopped_by_) return std::unexpected(*stopped_by_);
+        if (stopped_by_) return unexpected(*stopped_by_);
         return raft_.read_stale(max_age, now);
     }
 
     /// Begins a backup, on any node. The event `backup_ready` with the returned number announces its first part.
     /// Requires: consensus/backup.hpp is included. Errors: no_leader, busy, node_stopped.
-    std::expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
+    expected<std::uint64_t, backup_errc> backup(steady_time now, output& out);
     /// Returns the part that `backup_ready` has announced, once. Errors, which end the backup: no_leader, node_stopped,
     /// too_slow, interrupted.
-    std::expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
+    expected<backup_part, backup_errc> take_backup_part(std::uint64_t number);
     /// Asks for the next part, within a minute of the last. Returns: `number`. Errors: interrupted, node_stopped; busy
     /// if the last part was not taken.
-    std::expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
-                                                              output& out);
+    expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
+                                                         output& out);
 
     /// Has all members hash their state at one index, from any node. The event `verified` with the returned number follows.
     /// Requires: consensus/verify.hpp is included. Errors: busy, node_stopped.
-    std::expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
+    expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
     /// Returns the result that `verified` has announced, once. Errors: no_leader, no_cluster_id, node_stopped,
     /// unknown_request.
-    std::expected<verification, verify_errc> take_verification(std::uint64_t number);
+    expected<verification, verify_errc> take_verification(std::uint64_t number);
 
     /// Begins to make a node a voter or a learner, or to remove it. Call it on the leader. See raft::change_members.
     result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
@@ -306,8 +306,7 @@ public:
     /// Does what `restore` does, but returns an error for a state that cannot be decoded, such as that of a later
     /// program. Nothing has changed then. After `restore` of such a state the node takes no part, and
     /// `submit`, `read` and `receive` return unreadable.
-    [[nodiscard]] std::expected<void, decode_error> try_restore(persist_token token,
-                                                                const snapshot& s);
+    [[nodiscard]] expected<void, decode_error> try_restore(persist_token token, const snapshot& s);
 
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
     void run_on(const host_traits& host);
@@ -391,9 +390,9 @@ private:
     // The state as bytes.
     [[nodiscard]] std::vector<std::byte> encode_state() const;
     template <class State>
-    [[nodiscard]] static std::expected<std::pair<session_table<answer>, State>, decode_error>
+    [[nodiscard]] static expected<std::pair<session_table<answer>, State>, decode_error>
     decode_state(std::span<const std::byte> state);
-    [[nodiscard]] std::expected<void, decode_error> load_state(std::span<const std::byte> state);
+    [[nodiscard]] expected<void, decode_error> load_state(std::span<const std::byte> state);
     [[nodiscard]] static bool decodes(std::span<const std::byte> state) {
         return decode_state<Machine>(state).has_value();
     }
@@ -453,4 +452,4 @@ private:
     std::vector<entry> sent_;  // used again
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -39,7 +39,7 @@
 #include <coterie/quorum/parse.hpp>
 #include <coterie/quorum/quorum_system.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// Why a configuration is invalid, or a change of it is refused.
 enum class configuration_errc : std::uint8_t {
@@ -153,7 +153,7 @@ struct configuration {
     ///
     /// Errors: not_sorted to unknown_disk; not_joint if it has values that only a joint state may have; bound_by_rule
     /// if a joint state has a rule; invalid_rule to rule_too_complex.
-    [[nodiscard]] std::expected<void, configuration_errc> validate() const;
+    [[nodiscard]] expected<void, configuration_errc> validate() const;
 
     /// Appends "voters=(b c d)&&(a b c) learners=(e) learners_next=(a) autoleave", and the rules if there are any.
     template <class Out>
@@ -192,23 +192,22 @@ enum class change_path : std::uint8_t {
 /// Errors: several_voters if a majority of the old voters might miss one of the new; already_joint; no_voters;
 /// invalid_name; too_many_members; unheard_voters if a voter that counts would go; bound_by_rule if a voter changes;
 /// those of `configuration::validate`.
-[[nodiscard]] std::expected<configuration, configuration_errc> change_one(
+[[nodiscard]] expected<configuration, configuration_errc> change_one(
     const configuration& from, std::span<const member_change> changes);
 
 /// Returns the joint state in which old and new voters must agree.
 ///
 /// Errors: as for `change_one` without several_voters; bound_by_rule if there is a rule.
-[[nodiscard]] std::expected<configuration, configuration_errc> enter_joint(
+[[nodiscard]] expected<configuration, configuration_errc> enter_joint(
     const configuration& from, std::span<const member_change> changes, bool auto_leave);
 
 /// Returns the configuration after a joint state, with the new voters alone.
 ///
 /// Errors: not_joint; unheard_voters; those of `configuration::validate`.
-[[nodiscard]] std::expected<configuration, configuration_errc> leave_joint(
-    const configuration& from);
+[[nodiscard]] expected<configuration, configuration_errc> leave_joint(const configuration& from);
 
 /// Returns the first step of a change, by `change_one` or `enter_joint`. Errors: those of the two.
-[[nodiscard]] std::expected<configuration, configuration_errc> change(
+[[nodiscard]] expected<configuration, configuration_errc> change(
     const configuration& from, std::span<const member_change> changes, change_path path);
 
 /// Returns the configuration with newly known disks of voters that did not count. The first voters begin to count
@@ -291,39 +290,39 @@ inline quorum::expression majority_of(const name_list& names) {
 }
 
 /// The quorums of a rule over these voters. Errors: invalid_rule.
-inline std::expected<quorum::expression, configuration_errc> read_rule(std::string_view rule,
-                                                                       const name_list& voters) {
+inline expected<quorum::expression, configuration_errc> read_rule(std::string_view rule,
+                                                                  const name_list& voters) {
     if (rule.empty()) return majority_of(voters);
-    if (rule.size() > max_rule) return std::unexpected(configuration_errc::invalid_rule);
+    if (rule.size() > max_rule) return unexpected(configuration_errc::invalid_rule);
     auto parsed = quorum::parse(rule, voters);
-    if (!parsed.has_value()) return std::unexpected(configuration_errc::invalid_rule);
+    if (!parsed.has_value()) return unexpected(configuration_errc::invalid_rule);
     return *std::move(parsed);
 }
 
 /// Whether every quorum of the one meets every quorum of the other. Errors: quorums_miss, rule_too_complex.
 ///
 /// Complexity: looks at no more than a few million elements of the expressions.
-inline std::expected<void, configuration_errc> check_meeting(const quorum::expression& a,
-                                                             const quorum::expression& b) {
+inline expected<void, configuration_errc> check_meeting(const quorum::expression& a,
+                                                        const quorum::expression& b) {
     const std::size_t effort = (std::size_t{1} << 20) / (a.elements().size() + b.elements().size());
     const auto system = quorum::quorum_system::make(a, b, effort);
     if (system.has_value()) return {};
-    return std::unexpected(system.error().code == quorum::system_errc::no_intersection
-                               ? configuration_errc::quorums_miss
-                               : configuration_errc::rule_too_complex);
+    return unexpected(system.error().code == quorum::system_errc::no_intersection
+                          ? configuration_errc::quorums_miss
+                          : configuration_errc::rule_too_complex);
 }
 
 /// The quorums by the rules of a configuration, which must meet as the top of this header says.
 ///
 /// Requires: there are voters. Errors: invalid_rule, quorums_miss, rule_too_complex.
-inline std::expected<flexible_quorums, configuration_errc> read_rules(const configuration& c) {
+inline expected<flexible_quorums, configuration_errc> read_rules(const configuration& c) {
     const auto elections = read_rule(c.election_rule, c.voters);
-    if (!elections.has_value()) return std::unexpected(elections.error());
+    if (!elections.has_value()) return unexpected(elections.error());
     const auto commits = read_rule(c.commit_rule, c.voters);
-    if (!commits.has_value()) return std::unexpected(commits.error());
+    if (!commits.has_value()) return unexpected(commits.error());
     for (const quorum::expression& other : {*elections, *commits}) {
         const auto meet = check_meeting(*elections, other);
-        if (!meet.has_value()) return std::unexpected(meet.error());
+        if (!meet.has_value()) return unexpected(meet.error());
     }
     return flexible_quorums{*elections, *commits};
 }
@@ -333,34 +332,33 @@ inline bool has_rule(const configuration& c) noexcept {
 }
 
 /// `configuration::validate` without a look at what the rules say.
-inline std::expected<void, configuration_errc> check_members(const configuration& c) {
+inline expected<void, configuration_errc> check_members(const configuration& c) {
     using enum configuration_errc;
     for (const name_list* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
-        if (!std::ranges::all_of(*names, is_name)) return std::unexpected(invalid_name);
+        if (!std::ranges::all_of(*names, is_name)) return unexpected(invalid_name);
         if (std::ranges::adjacent_find(*names, std::ranges::greater_equal()) != names->end())
-            return std::unexpected(not_sorted);
+            return unexpected(not_sorted);
     }
     if (std::ranges::adjacent_find(c.disks, std::ranges::greater_equal(), &member_disk::node) !=
         c.disks.end())
-        return std::unexpected(not_sorted);
+        return unexpected(not_sorted);
     const name_list members = c.members();
-    if (members.size() > max_members) return std::unexpected(too_many_members);
-    if (c.voters.empty() && (!members.empty() || has_rule(c))) return std::unexpected(no_voters);
-    if (!c.is_joint() && (!c.learners_next.empty() || c.auto_leave))
-        return std::unexpected(not_joint);
-    if (c.is_joint() && has_rule(c)) return std::unexpected(bound_by_rule);
+    if (members.size() > max_members) return unexpected(too_many_members);
+    if (c.voters.empty() && (!members.empty() || has_rule(c))) return unexpected(no_voters);
+    if (!c.is_joint() && (!c.learners_next.empty() || c.auto_leave)) return unexpected(not_joint);
+    if (c.is_joint() && has_rule(c)) return unexpected(bound_by_rule);
     if (std::ranges::any_of(c.learners, [&c](const auto& name) { return c.is_voter(name); }) ||
         std::ranges::any_of(c.learners_next, [&c](const auto& name) {
             return has_name(c.voters, name) || !has_name(c.outgoing, name);
         }))
-        return std::unexpected(conflicting_roles);
+        return unexpected(conflicting_roles);
     if (!std::ranges::all_of(c.disks,
                              [&c](const member_disk& disk) { return c.is_voter(disk.node); }))
-        return std::unexpected(unknown_disk);
+        return unexpected(unknown_disk);
     // A rule names all voters, so they count together.
     const bool has_quorum = !heard_among(c, c.is_joint() ? c.outgoing : c.voters).empty();
     if (!members.empty() && (!has_quorum || (has_rule(c) && !are_heard(c, c.voters))))
-        return std::unexpected(unheard_voters);
+        return unexpected(unheard_voters);
     return {};
 }
 
@@ -379,25 +377,25 @@ inline void apply(configuration& c, const member_change& change) {
 }
 
 /// The configuration without the disks of those who vote no longer, if all is well with it.
-inline std::expected<configuration, configuration_errc> finish_change(configuration c) {
+inline expected<configuration, configuration_errc> finish_change(configuration c) {
     std::erase_if(c.disks, [&c](const member_disk& disk) { return !c.is_voter(disk.node); });
     const auto valid = check_members(c);
-    if (!valid.has_value()) return std::unexpected(valid.error());
+    if (!valid.has_value()) return unexpected(valid.error());
     return c;
 }
 
 /// Makes all changes. `finish_change` comes next. Errors: no_voters, invalid_name.
-inline std::expected<configuration, configuration_errc> apply_all(
+inline expected<configuration, configuration_errc> apply_all(
     configuration c, std::span<const member_change> changes) {
     name_list removed;
     for (const member_change& change : changes) {
-        if (!is_name(change.node)) return std::unexpected(configuration_errc::invalid_name);
+        if (!is_name(change.node)) return unexpected(configuration_errc::invalid_name);
         apply(c, change);
         if (change.what == change_kind::remove) insert_name(removed, change.node);
     }
     for (member_disk& disk : c.disks)
         if (has_name(removed, disk.node) && has_name(c.voters, disk.node)) disk.number = 0;
-    if (c.voters.empty()) return std::unexpected(configuration_errc::no_voters);
+    if (c.voters.empty()) return unexpected(configuration_errc::no_voters);
     return c;
 }
 
@@ -438,11 +436,11 @@ inline std::vector<std::string> configuration::members() const {
     return all;
 }
 
-inline std::expected<void, configuration_errc> configuration::validate() const {
+inline expected<void, configuration_errc> configuration::validate() const {
     auto valid = detail::check_members(*this);
     if (!valid.has_value() || !detail::has_rule(*this)) return valid;
     const auto rules = detail::read_rules(*this);
-    if (!rules.has_value()) return std::unexpected(rules.error());
+    if (!rules.has_value()) return unexpected(rules.error());
     return {};
 }
 
@@ -466,10 +464,10 @@ void configuration::append_to(Out& out) const {
     if (!commit_rule.empty()) append_names(" commits=(", {commit_rule});
 }
 
-inline std::expected<configuration, configuration_errc> change_one(
+inline expected<configuration, configuration_errc> change_one(
     const configuration& from, std::span<const member_change> changes) {
     const configuration now = detail::before_unheard(from);
-    if (now.is_joint()) return std::unexpected(configuration_errc::already_joint);
+    if (now.is_joint()) return unexpected(configuration_errc::already_joint);
     auto to = detail::apply_all(now, changes);
     if (!to.has_value()) return to;
     std::vector<std::string> changed(now.voters.size() + to->voters.size());
@@ -477,29 +475,29 @@ inline std::expected<configuration, configuration_errc> change_one(
         std::ranges::set_symmetric_difference(now.voters, to->voters, changed.begin()).out;
     changed.erase(end, changed.end());
     if (!changed.empty() && detail::has_rule(now))
-        return std::unexpected(configuration_errc::bound_by_rule);
-    if (changed.size() > 1) return std::unexpected(configuration_errc::several_voters);
+        return unexpected(configuration_errc::bound_by_rule);
+    if (changed.size() > 1) return unexpected(configuration_errc::several_voters);
     // Nobody who counts goes while somebody does not: the others would be fewer than they seem.
     const std::size_t heard = detail::heard_among(now, to->voters).size();
     if (heard < detail::heard_among(now, now.voters).size() && heard < to->voters.size())
-        return std::unexpected(configuration_errc::unheard_voters);
+        return unexpected(configuration_errc::unheard_voters);
     return detail::finish_change(*std::move(to));
 }
 
-inline std::expected<configuration, configuration_errc> enter_joint(
+inline expected<configuration, configuration_errc> enter_joint(
     const configuration& from, std::span<const member_change> changes, bool auto_leave) {
     configuration to = detail::before_unheard(from);
-    if (to.is_joint()) return std::unexpected(configuration_errc::already_joint);
-    if (to.voters.empty()) return std::unexpected(configuration_errc::no_voters);
+    if (to.is_joint()) return unexpected(configuration_errc::already_joint);
+    if (to.voters.empty()) return unexpected(configuration_errc::no_voters);
     to.outgoing = to.voters;
     to.auto_leave = auto_leave;
     auto changed = detail::apply_all(std::move(to), changes);
     return changed.has_value() ? detail::finish_change(*std::move(changed)) : changed;
 }
 
-inline std::expected<configuration, configuration_errc> leave_joint(const configuration& from) {
-    if (!from.is_joint()) return std::unexpected(configuration_errc::not_joint);
-    if (!detail::counts_new(from)) return std::unexpected(configuration_errc::unheard_voters);
+inline expected<configuration, configuration_errc> leave_joint(const configuration& from) {
+    if (!from.is_joint()) return unexpected(configuration_errc::not_joint);
+    if (!detail::counts_new(from)) return unexpected(configuration_errc::unheard_voters);
     configuration to = from;
     for (const std::string& name : from.learners_next) detail::insert_name(to.learners, name);
     to.learners_next.clear();
@@ -508,8 +506,9 @@ inline std::expected<configuration, configuration_errc> leave_joint(const config
     return detail::finish_change(std::move(to));
 }
 
-inline std::expected<configuration, configuration_errc> change(
-    const configuration& from, std::span<const member_change> changes, change_path path) {
+inline expected<configuration, configuration_errc> change(const configuration& from,
+                                                          std::span<const member_change> changes,
+                                                          change_path path) {
     if (path == change_path::shortest) {
         auto to = change_one(from, changes);
         if (to.has_value() || to.error() != configuration_errc::several_voters) return to;
@@ -539,7 +538,7 @@ inline configuration add_disks(const configuration& from, std::span<const member
     return to;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
 
 /// Encodes the members in the order of their declaration. The decoder refuses what `configuration::validate` refuses.
 template <>
@@ -560,7 +559,7 @@ struct coterie::codec<coterie::consensus::configuration> {
         w.string(c.election_rule);
         w.string(c.commit_rule);
     }
-    static std::expected<configuration, decode_error> decode(reader& r) {
+    static expected<configuration, decode_error> decode(reader& r) {
         configuration c;
         for (auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next})
             for (std::size_t left = count(r); left != 0; --left)

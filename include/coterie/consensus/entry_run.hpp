@@ -10,7 +10,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <type_traits>
 #include <utility>
@@ -19,9 +18,10 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/number_cursor.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// What an entry of the log holds.
 enum class entry_kind : std::uint8_t {
@@ -244,7 +244,7 @@ void entry_run<Command>::drop_before(std::uint64_t index) {
     first_ = index;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
 
 /// The first index, the term, the marks, then the commands.
 template <coterie::encodable Command>
@@ -260,7 +260,7 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
         encode_body(w, x);
     }
 
-    static std::expected<run, decode_error> decode(reader& r) {
+    static expected<run, decode_error> decode(reader& r) {
         run x;
         decode_into(r, x);
         return r.result(std::move(x));

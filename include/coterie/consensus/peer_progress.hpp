@@ -14,7 +14,7 @@
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// How a leader sends entries to a follower.
 enum class progress_state : std::uint8_t {
@@ -152,4 +152,4 @@ inline void update_members(std::vector<peer_progress>& peers, const configuratio
     peers = std::move(updated);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

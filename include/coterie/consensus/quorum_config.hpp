@@ -27,7 +27,7 @@
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The state of an election.
 enum class vote_result : std::uint8_t {
@@ -56,7 +56,7 @@ public:
     /// Makes the quorums of a configuration. A node's number is its place in `names`.
     ///
     /// Requires: at most 64 names, sorted, with all voters among them. Errors: those of `configuration::validate`.
-    [[nodiscard]] static std::expected<quorum_config, configuration_errc> of(
+    [[nodiscard]] static expected<quorum_config, configuration_errc> of(
         const configuration& c, std::span<const std::string> names);
 
     /// Returns the state of an election. Requires: no node has both granted and refused.
@@ -186,10 +186,10 @@ inline quorum::node_set places(const name_list& some, std::span<const std::strin
 
 }  // namespace detail
 
-inline std::expected<quorum_config, configuration_errc> quorum_config::of(
+inline expected<quorum_config, configuration_errc> quorum_config::of(
     const configuration& c, std::span<const std::string> names) {
     const auto valid = detail::check_members(c);
-    if (!valid.has_value()) return std::unexpected(valid.error());
+    if (!valid.has_value()) return unexpected(valid.error());
     quorum_config made;
     made.names_.assign(names.begin(), names.end());
     if (detail::counts_new(c))
@@ -203,7 +203,7 @@ inline std::expected<quorum_config, configuration_errc> quorum_config::of(
         return made;
     }
     const auto rules = detail::read_rules(c);
-    if (!rules.has_value()) return std::unexpected(rules.error());
+    if (!rules.has_value()) return unexpected(rules.error());
     made.rules_ = {rules->elections.over(made.names_), rules->commits.over(made.names_)};
     return made;
 }
@@ -268,4 +268,4 @@ inline quorum::expression quorum_config::commits() const {
     return rules_.has_value() ? rules_->commits : majorities();
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -28,10 +28,10 @@
 #include <coterie/consensus/impl/raft/roles.hpp>        // IWYU pragma: export
 #include <coterie/consensus/impl/raft/snapshots.hpp>    // IWYU pragma: export
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// Raft, a replicated log of commands of one type. See basic_raft for its functions.
 template <replicable Command>
 using raft = basic_raft<Command>;
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

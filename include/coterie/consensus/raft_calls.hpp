@@ -15,7 +15,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The calls that `raft` and `replicated` have on a host. Make them on the leader.
 ///
@@ -54,4 +54,4 @@ protected:
     raft_calls() = default;
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -12,7 +12,7 @@
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The role of a node in a Raft cluster.
 enum class raft_role : std::uint8_t {
@@ -223,4 +223,4 @@ struct raft_status {
     }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

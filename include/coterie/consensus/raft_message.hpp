@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,10 +15,11 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/number_cursor.hpp>
 #include <coterie/consensus/entry_run.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The kind of a message between Raft nodes.
 enum class raft_kind : std::uint8_t {
@@ -208,14 +208,14 @@ struct raft_versions {
 
     static std::uint8_t version_of(const T& x) noexcept { return x.cluster_id == 0 ? 1 : 2; }
     static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
-    static std::expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<T>::decode(r);
     }
 };
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
 
 /// Encodes the kind, and then the fields that this kind has.
 template <coterie::encodable Command>
@@ -229,7 +229,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         if (has_entries(m)) entries_codec::encode_body(w, m.entries);
         if (m.kind == kind::snapshot) w.bytes(m.part);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         decode_into(r, m);
         return r.result(std::move(m));
@@ -350,7 +350,7 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
         w.varint(x.commit);
         codec<coterie::consensus::entry_run<Command>>::encode(w, x.entries);
     }
-    static std::expected<record, decode_error> decode(reader& r) {
+    static expected<record, decode_error> decode(reader& r) {
         record x;
         consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
@@ -372,7 +372,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
         codec<coterie::consensus::configuration>::encode(w, x.members);
         w.bytes(x.state);
     }
-    static std::expected<snapshot, decode_error> decode(reader& r) {
+    static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         consensus::detail::decode_ballot(r, x);
         x.index = r.varint();

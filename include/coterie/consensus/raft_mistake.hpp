@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/deprecated.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // clang-format off
 /// Deprecated: selects nothing.
@@ -34,4 +34,4 @@ struct no_mistakes {
     [[nodiscard]] static constexpr bool has(raft_mistake /*m*/) noexcept { return false; }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

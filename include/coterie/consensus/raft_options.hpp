@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The name of a node, its cluster, and the first voters.
 struct raft_identity {
@@ -111,4 +111,4 @@ struct raft_options {
     }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

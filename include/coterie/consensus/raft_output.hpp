@@ -14,7 +14,7 @@
 #include <coterie/consensus/reused_list.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The output of `raft`, used like a protocol_output. `clear` keeps the memory.
 template <class Command, class Event>
@@ -52,4 +52,4 @@ private:
     [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

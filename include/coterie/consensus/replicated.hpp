@@ -15,7 +15,7 @@
 //   void run_node(host& node) {
 //       auto& count = *node.add("count", consensus::replicated<counter>({.name = node.name(),
 //                                                                       .first_voters = {"a", "b", "c"}})).value();
-//       count.submit(1, [](std::expected<std::int64_t, consensus::raft_errc> value) { ... });
+//       count.submit(1, [](expected<std::int64_t, consensus::raft_errc> value) { ... });
 //   }
 //
 // It is built on consensus/raft.hpp. Each node is a client with a session in the replicated state. So a command that is
@@ -26,10 +26,10 @@
 #include <coterie/consensus/impl/replicated/lifecycle.hpp>      // IWYU pragma: export
 #include <coterie/consensus/impl/replicated/state_machine.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// A state that all nodes of a cluster share: `replicated<Machine>`. See basic_replicated for its functions.
 template <replicable_machine Machine>
 using replicated = basic_replicated<Machine>;
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

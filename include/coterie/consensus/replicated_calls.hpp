@@ -16,7 +16,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// The calls that `replicated<Machine>` has on a host.
 ///
@@ -82,4 +82,4 @@ protected:
     }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -4,10 +4,9 @@
 // Commands and reads without a timeout, for a `replicated` state on a host. consensus/replicated.hpp includes this header.
 //
 //   hosted<replicated<counter>>& shared = *node.add("counter", replicated<counter>(identity)).value();
-//   shared.submit(1, [](std::expected<std::int64_t, raft_errc> count) { ... });
+//   shared.submit(1, [](expected<std::int64_t, raft_errc> count) { ... });
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
@@ -16,8 +15,9 @@
 #include <coterie/consensus/replicated_calls.hpp>  // IWYU pragma: export
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // consensus/backup.hpp and consensus/verify.hpp define these, and the functions that return them.
 struct backup_part;
@@ -40,13 +40,13 @@ public:
     using replicated_calls<Hosted, Machine>::verify_replicas;
 
     /// What `apply` returned for a command, or why there is no such result.
-    using submit_result = std::expected<typename Machine::answer, raft_errc>;
+    using submit_result = expected<typename Machine::answer, raft_errc>;
     /// This node's copy of the state, or why it may be stale. Use the pointer within the callback.
-    using read_result = std::expected<const Machine*, raft_errc>;
+    using read_result = expected<const Machine*, raft_errc>;
     /// The next bytes of a backup, or why it has failed.
-    using backup_result = std::expected<backup_part, backup_errc>;
+    using backup_result = expected<backup_part, backup_errc>;
     /// How the replicas compare, or why they were not compared.
-    using verify_result = std::expected<verification, verify_errc>;
+    using verify_result = expected<verification, verify_errc>;
 
     /// Has a command applied once, on all nodes. It waits for a leader and a majority, without a timeout.
     ///
@@ -87,10 +87,10 @@ private:
             const call_error<Cause>& error = result.error();
             const Cause cause =
                 error.is_indeterminate ? if_unknown : error.cause.value_or(if_not_applied);
-            done(Result(std::unexpect, cause));
+            done(Result(unexpect, cause));
         };
         static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
     }
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

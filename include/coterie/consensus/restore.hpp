@@ -14,7 +14,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -34,6 +33,7 @@
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log.hpp>
@@ -42,7 +42,7 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// What a backup that was read to its end holds.
 struct backup_summary {
@@ -57,7 +57,7 @@ struct backup_summary {
 /// Errors: not_a_backup, unsupported_version, damaged, truncated, other_machine, needs_store; those of the source.
 /// Memory: one frame of rows, or a whole state in memory.
 template <replicable_machine Machine>
-[[nodiscard]] std::expected<backup_summary, backup_error> check_backup(backup_source source);
+[[nodiscard]] expected<backup_summary, backup_error> check_backup(backup_source source);
 
 /// Makes an empty node a first voter of a new cluster with the state of a backup.
 ///
@@ -68,9 +68,11 @@ template <replicable_machine Machine>
 /// Errors: those of `check_backup`, not_empty, bad_identity: the log and the store are as before. After storage, cancelled or
 /// a crash, delete both before the next attempt.
 template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
-[[nodiscard]] std::expected<backup_summary, backup_error> restore_backup(
-    backup_source source, const raft_identity& identity, Machine& machine, Files& files,
-    const std::string& directory, Sleeper&& wait = {});
+[[nodiscard]] expected<backup_summary, backup_error> restore_backup(backup_source source,
+                                                                    const raft_identity& identity,
+                                                                    Machine& machine, Files& files,
+                                                                    const std::string& directory,
+                                                                    Sleeper&& wait = {});
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -80,7 +82,7 @@ namespace detail {
 class restorer {
 public:
     template <class T>
-    using result = std::expected<T, backup_error>;
+    using result = expected<T, backup_error>;
 
     struct content {
         backup_summary summary;
@@ -88,9 +90,9 @@ public:
         std::vector<std::byte> state;  // An empty session table, and the encoding if there is one.
     };
 
-    [[nodiscard]] static std::unexpected<backup_error> refusal(backup_errc code,
-                                                               std::string detail = {}) {
-        return std::unexpected(backup_error{code, std::move(detail)});
+    [[nodiscard]] static unexpected<backup_error> refusal(backup_errc code,
+                                                          std::string detail = {}) {
+        return unexpected(backup_error{code, std::move(detail)});
     }
 
     /// `Loaded` is the type whose codec reads a backup of a state in memory, or the machine if there is none.
@@ -98,7 +100,7 @@ public:
     static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
         backup_reader in(source);
         const result<backup_head> head = in.read_head();
-        if (!head.has_value()) return std::unexpected(head.error());
+        if (!head.has_value()) return unexpected(head.error());
         if (head->label !=
             (head->has_rows ? backup_label_of<Machine>() : backup_label_of<Loaded>()))
             return refusal(backup_errc::other_machine);
@@ -113,7 +115,7 @@ public:
                         writer(state).raw(std::as_bytes(std::span(*piece.value)));
                 return {};
             });
-        if (!end.has_value()) return std::unexpected(end.error());
+        if (!end.has_value()) return unexpected(end.error());
         if (end->index == 0 || end->index > max_index / 2)
             return refusal(backup_errc::damaged, "invalid index");
         if (!head->has_rows && !is_encoding_of<Loaded>(std::span(state).subspan(state_at)))
@@ -236,28 +238,30 @@ private:
 }  // namespace detail
 
 template <replicable_machine Machine>
-std::expected<backup_summary, backup_error> check_backup(backup_source source) {
+expected<backup_summary, backup_error> check_backup(backup_source source) {
     const auto read = detail::restorer::read<Machine>(
         source, stored_machine<Machine>,
-        [](const std::vector<row_change>&) { return std::expected<void, backup_error>(); });
-    if (!read.has_value()) return std::unexpected(read.error());
+        [](const std::vector<row_change>&) { return expected<void, backup_error>(); });
+    if (!read.has_value()) return unexpected(read.error());
     return read->summary;
 }
 
 template <replicable_machine Machine, file_system Files, sleeper Sleeper>
-std::expected<backup_summary, backup_error> restore_backup(
-    backup_source source, const raft_identity& identity, [[maybe_unused]] Machine& machine,
-    Files& files, const std::string& directory, Sleeper&& wait) {
+expected<backup_summary, backup_error> restore_backup(backup_source source,
+                                                      const raft_identity& identity,
+                                                      [[maybe_unused]] Machine& machine,
+                                                      Files& files, const std::string& directory,
+                                                      Sleeper&& wait) {
     using detail::restorer;
     state_store* store = nullptr;
     if constexpr (stored_machine<Machine>) store = machine.store();
     auto members = restorer::members_of(identity);
-    if (!members.has_value()) return std::unexpected(std::move(members.error()));
+    if (!members.has_value()) return unexpected(std::move(members.error()));
     if (auto empty = restorer::check_empty(store, files, directory); !empty.has_value())
-        return std::unexpected(std::move(empty.error()));
+        return unexpected(std::move(empty.error()));
     const auto give_up = [&](const backup_error& why) {
         if (store != nullptr) restorer::drop_rows(*store);
-        return std::unexpected(why);
+        return unexpected(why);
     };
     auto read =
         restorer::read<Machine>(source, store != nullptr, [&](std::vector<row_change> rows) {
@@ -271,4 +275,4 @@ std::expected<backup_summary, backup_error> restore_backup(
     return read->summary;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

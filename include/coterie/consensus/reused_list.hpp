@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// A list that keeps its elements' memory when it is emptied. Thread safety: none.
 template <class T>
@@ -68,4 +68,4 @@ private:
     T* end_ = nullptr;  // The elements of `all_` from here on are spare.
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -5,13 +5,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// A command and its client. Without a client, it begins a session or lets time pass.
 template <class Command>
@@ -36,7 +36,7 @@ struct session_command {
     friend bool operator==(const session_command&, const session_command&) = default;
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
 
 template <coterie::encodable Command>
 struct coterie::codec<coterie::consensus::session_command<Command>> {
@@ -48,13 +48,13 @@ struct coterie::codec<coterie::consensus::session_command<Command>> {
         w.varint(x.acknowledged);
         if (x.client != 0) codec<Command>::encode(w, x.command);
     }
-    static std::expected<value, decode_error> decode(reader& r) {
+    static expected<value, decode_error> decode(reader& r) {
         value x{.client = r.varint()};
         x.sequence = r.varint();
         x.acknowledged = r.varint();
         if (x.client != 0) {
             auto command = codec<Command>::decode(r);
-            if (!command.has_value()) return std::unexpected(command.error());
+            if (!command.has_value()) return unexpected(command.error());
             x.command = *std::move(command);
         }
         return r.result(std::move(x));

@@ -12,13 +12,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// What the replicated state must do with a client's command.
 enum class session_verdict : std::uint8_t {
@@ -136,7 +136,7 @@ private:
     std::vector<session> sessions_;  // by client
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
 
 /// Encodes the time, and then each session. A session has the answers that its client may still need.
 template <coterie::encodable Answer>
@@ -158,7 +158,7 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
             }
         }
     }
-    static std::expected<table, decode_error> decode(reader& r) {
+    static expected<table, decode_error> decode(reader& r) {
         table x;
         x.now_ = std::chrono::nanoseconds(r.svarint());
         const std::size_t size = r.count(4);
@@ -176,9 +176,9 @@ struct coterie::codec<coterie::consensus::session_table<Answer>> {
                 if (sequence <= before) return r.fail(decode_errc::invalid_value);
                 before = sequence;
                 auto answer = r.read<Answer>();
-                if (!answer.has_value()) return std::unexpected(answer.error());
+                if (!answer.has_value()) return unexpected(answer.error());
                 if (!r.count_memory(1, sizeof(typename table::given_answer)))
-                    return std::unexpected(r.error());
+                    return unexpected(r.error());
                 s.answers.push_back({sequence, *std::move(answer)});
             }
             x.sessions_.push_back(std::move(s));

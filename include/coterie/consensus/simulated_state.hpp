@@ -25,7 +25,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// A store for simulations. Destroying it is a crash.
 ///
@@ -163,4 +163,4 @@ private:
     bool is_checkpointing_ = false;
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -19,7 +19,7 @@
 #include <coterie/consensus/detail/row_digest.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 namespace detail {
 class disk_state;
@@ -128,4 +128,4 @@ private:
     bool is_recording_ = false;
 };
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -13,7 +13,7 @@
 //
 // All state belongs into the store. A machine that caches some of it has `void reload()`, which is called at the start and
 // whenever the rows were replaced. To take over from a `state_machine`, name that one `using in_memory = ...` and write its
-// rows in `void import_state(const in_memory&)`. Either function may return an error as a std::expected, a std::error_code or
+// rows in `void import_state(const in_memory&)`. Either function may return an error as a expected, a std::error_code or
 // a std::errc. The node then stops, as after a failure of its store.
 //
 // `apply` runs on the protocol thread. So that it does not wait for the disk, give the machine `void prefetch(const command&)`,

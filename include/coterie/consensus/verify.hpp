@@ -4,7 +4,7 @@
 // Compares the replicas of a `replicated` state while it takes writes. It finds an `apply` that is not deterministic, and a
 // replica that was damaged.
 //
-//   shared.verify_replicas([](std::expected<consensus::verification, consensus::verify_errc> found) {
+//   shared.verify_replicas([](expected<consensus::verification, consensus::verify_errc> found) {
 //       if (found && !found->is_equal()) std::puts(to_string(*found).c_str());     // "entry 17: a agrees, b differs, c agrees"
 //   });
 //
@@ -18,7 +18,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -31,9 +30,10 @@
 #include <coterie/consensus/replicated.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// Why the replicas were not compared.
 enum class verify_errc : std::uint8_t {
@@ -125,7 +125,7 @@ public:
     }
 
     /// It is there from the event on, until the application takes it.
-    std::optional<std::expected<verification, verify_errc>> result;
+    std::optional<expected<verification, verify_errc>> result;
 
 private:
     struct response {
@@ -154,7 +154,7 @@ private:
 
     bool settle(R& r, steady_time now, typename R::output& out) override {
         if (is_told_) return result.has_value() && now < this->wake_at;
-        if (r.stopped_by_) return tell(std::unexpected(verify_errc::node_stopped), now, out);
+        if (r.stopped_by_) return tell(unexpected(verify_errc::node_stopped), now, out);
         // This node has skipped entries, and responses may be among them.
         if (std::exchange(this->is_state_replaced, false)) begin(now);
         if (index_ == 0) return ask(r, now, out);
@@ -175,9 +175,8 @@ private:
         const bool has_id = r.raft_.cluster_id() != 0;
         if (now >= give_up_at_) {
             const bool lacks_id = !has_id && !r.raft_.leader().empty();
-            return tell(
-                std::unexpected(lacks_id ? verify_errc::no_cluster_id : verify_errc::no_leader),
-                now, out);
+            return tell(unexpected(lacks_id ? verify_errc::no_cluster_id : verify_errc::no_leader),
+                        now, out);
         }
         // ec43dc4 would take the entry for a new session. A cluster with an id has no such member.
         if (now >= ask_at_ && has_id && !r.raft_.leader().empty()) {
@@ -236,8 +235,7 @@ private:
         return found;
     }
 
-    bool tell(std::expected<verification, verify_errc> found, steady_time now,
-              typename R::output& out) {
+    bool tell(expected<verification, verify_errc> found, steady_time now, typename R::output& out) {
         result = std::move(found);
         is_told_ = true;
         this->wake_at = saturating_add(now, this->idle_limit);
@@ -258,7 +256,7 @@ private:
 template <class Machine>
 class verify_call : public task_call<verification, verify_errc> {
 public:
-    static std::expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
+    static expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) {
         return with_call_error(state.verify_replicas(now, out));
     }
     static std::optional<result> take(auto& hosted, const auto& e) {
@@ -271,9 +269,9 @@ public:
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
-    -> std::expected<std::uint64_t, verify_errc> {
-    if (stopped_by_) return std::unexpected(verify_errc::node_stopped);
-    if (tasks_.all.size() >= most_tasks) return std::unexpected(verify_errc::busy);
+    -> expected<std::uint64_t, verify_errc> {
+    if (stopped_by_) return unexpected(verify_errc::node_stopped);
+    if (tasks_.all.size() >= most_tasks) return unexpected(verify_errc::busy);
     tasks_.all.push_back(new detail::verify_task<basic_replicated>(*this, now));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
@@ -282,12 +280,12 @@ auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::take_verification(std::uint64_t number)
-    -> std::expected<verification, verify_errc> {
+    -> expected<verification, verify_errc> {
     const bool is_comparison = detail::check_word::is(detail::check_word::request, number);
     auto* const task = static_cast<detail::verify_task<basic_replicated>*>(
         is_comparison ? tasks_.find(number) : nullptr);
     if (task == nullptr || !task->result.has_value())
-        return std::unexpected(verify_errc::unknown_request);
+        return unexpected(verify_errc::unknown_request);
     return *std::exchange(task->result, std::nullopt);
 }
 
@@ -298,4 +296,4 @@ void replicated_requests<Hosted, Machine, Event>::verify_replicas(
             verify_errc::node_stopped);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

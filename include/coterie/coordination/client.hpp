@@ -20,7 +20,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -42,12 +41,13 @@
 #include <coterie/coordination/transaction.hpp>  // IWYU pragma: export
 #include <coterie/coordination/worker_ids.hpp>   // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// Why a client refuses a message.
 enum class client_errc : std::uint8_t {
@@ -164,8 +164,8 @@ public:
     void run_on(const host_traits& host) noexcept { session_.run_on(host); }
     /// The functions of `protocol` and `stream_protocol`.
     static void start(steady_time /*now*/, output& /*out*/) {}
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out) { settle(now, out); }
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out) {
@@ -309,8 +309,8 @@ inline client_status client::status() const {
 }
 
 inline auto client::receive(const std::string& /*from*/, const message& m, steady_time now,
-                            output& out) -> std::expected<void, error> {
-    if (!m.is_answer) return std::unexpected(client_errc::not_an_answer);
+                            output& out) -> expected<void, error> {
+    if (!m.is_answer) return unexpected(client_errc::not_an_answer);
     session_.receive(m, now);
     settle(now, out);
     return {};
@@ -412,4 +412,4 @@ inline void client::tell_result(entries::iterator at, session_result& r, output&
     out.events.push_back({std::move(e)});
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -19,7 +19,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// The calls that a `client` has on a host.
 ///
@@ -77,4 +77,4 @@ protected:
     }
 };
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

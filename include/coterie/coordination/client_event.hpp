@@ -18,7 +18,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// What a client of a store tells its application.
 enum class client_event_kind : std::uint8_t {
@@ -153,4 +153,4 @@ struct task_context {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

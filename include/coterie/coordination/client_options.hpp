@@ -10,7 +10,7 @@
 
 #include <coterie/coordination/lease.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// Where the store is, and how long a client waits for it.
 struct client_options {
@@ -44,4 +44,4 @@ struct client_options {
     }
 };
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -20,7 +20,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// A copy of keys in a store, as of one revision. Thread safety: none.
 class configuration {
@@ -63,4 +63,4 @@ private:
     steady_time heard_at_;
 };
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

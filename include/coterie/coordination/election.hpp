@@ -12,7 +12,7 @@
 #include <coterie/coordination/configuration.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// Returns the leader of an election, or null if there is none. The pointer is valid until the queue changes.
 [[nodiscard]] inline const key_value* leader_of(const configuration& queue) {
@@ -22,4 +22,4 @@ namespace coterie::inline v0::coordination {
     return first;
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -17,7 +17,7 @@
 
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// The number of a lock's holder. It grows from one holder to the next; 0: no holder.
 struct fencing_token {
@@ -48,4 +48,4 @@ private:
     fencing_token newest_;
 };
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

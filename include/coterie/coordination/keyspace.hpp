@@ -15,7 +15,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -28,9 +27,10 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// Limits of a store's keys.
 struct keyspace_limits {
@@ -421,7 +421,7 @@ inline reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
     return news;
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination
 
 /// For snapshots: the limits, the keys in order, the leases, and the history.
 template <>
@@ -446,7 +446,7 @@ struct coterie::codec<coterie::coordination::keyspace> {
     }
 
     /// What no keyspace can have said is refused: it comes from another node.
-    static std::expected<keyspace, decode_error> decode(reader& r) {
+    static expected<keyspace, decode_error> decode(reader& r) {
         using coterie::coordination::key_value;
         keyspace k;
         const auto is_possible = [&k](const key_value& c) {

@@ -19,7 +19,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// How long a lease lasts, and how much time its holder needs to stop.
 struct lease_options {
@@ -94,4 +94,4 @@ private:
     steady_time renew_at_;
 };
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -27,7 +27,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// The options of a wait for a lock.
 struct lock_options {
@@ -280,4 +280,4 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

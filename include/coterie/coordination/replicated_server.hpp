@@ -14,7 +14,6 @@
 // `poll` sees each change once and in order, but perhaps late.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -28,9 +27,10 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// The keys of a store, shared by all nodes of a cluster.
 using replicated_keys = consensus::replicated<keyspace>;
@@ -46,7 +46,7 @@ struct replicated_server {
 ///
 /// `on_answer(event)` is called for each answer to a `server::ask`. A node puts its `options.limits` into the log before its
 /// first change, and they then hold on all nodes. Requires: as for `consensus::replicated`. Errors: those of host::add.
-std::expected<replicated_server, host_error> add_replicated_server(
+expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options = {}, consensus::replicated_options log = {},
     callback<void(const server_event&)> on_answer = {});
@@ -110,7 +110,7 @@ inline void pass_back(const replicated_keys::event& e, const std::string& own, s
 
 }  // namespace detail
 
-inline std::expected<replicated_server, host_error> add_replicated_server(
+inline expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options, consensus::replicated_options log,
     callback<void(const server_event&)> on_answer) {
@@ -118,9 +118,9 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     log.tells_applied = true;
     const auto keys =
         node.add(name + "-keys", replicated_keys(identity, log, keyspace(options.limits)));
-    if (!keys.has_value()) return std::unexpected(keys.error());
+    if (!keys.has_value()) return unexpected(keys.error());
     const auto clients = node.add(name, server((*keys)->protocol().machine(), options));
-    if (!clients.has_value()) return std::unexpected(clients.error());
+    if (!clients.has_value()) return unexpected(clients.error());
     const replicated_server both{*clients, *keys};
     both.clients->on_event(
         [both, on_answer = std::move(on_answer), own = options.limits,
@@ -139,4 +139,4 @@ inline std::expected<replicated_server, host_error> add_replicated_server(
     return both;
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -12,15 +12,15 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// The kind of a request to a store.
 enum class request_kind : std::uint8_t {
@@ -164,7 +164,7 @@ struct store_message {
     }
 };
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination
 
 /// Encodes the kind, and then the fields that this kind has.
 template <>
@@ -186,7 +186,7 @@ struct coterie::codec<coterie::coordination::request> {
             encode_to(w, q.changes.then);
         }
     }
-    static std::expected<request, decode_error> decode(reader& r) {
+    static expected<request, decode_error> decode(reader& r) {
         using coterie::coordination::change;
         using coterie::coordination::condition;
         request q;
@@ -233,7 +233,7 @@ struct coterie::codec<coterie::coordination::reply> {
         w.boolean(a.is_whole);
         encode_to(w, a.keys);
     }
-    static std::expected<reply, decode_error> decode(reader& r) {
+    static expected<reply, decode_error> decode(reader& r) {
         reply a;
         const auto error = r.fixed<std::uint8_t>();
         if (error > static_cast<std::uint8_t>(coterie::coordination::store_errc::denied))
@@ -261,7 +261,7 @@ struct coterie::codec<coterie::coordination::store_message> {
         else
             encode_to(w, m.asked);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         m.number = r.varint();
         m.is_answer = r.boolean();

@@ -13,7 +13,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,11 +26,12 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// Limits and times of a server of keys.
 struct server_options {
@@ -151,8 +151,8 @@ public:
     void run_on(const host_traits& host) noexcept { host_ = host; }
     /// The functions of `protocol`.
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
 
@@ -218,10 +218,10 @@ inline std::uint64_t server::ask(request q, steady_time now, output& out) {
 }
 
 inline auto server::receive(const std::string& from, const message& m, steady_time now, output& out)
-    -> std::expected<void, error> {
+    -> expected<void, error> {
     if (m.is_answer || m.asked.what == request_kind::expire || from.empty()) {
         ++refused_;
-        return std::unexpected(server_errc::not_a_request);
+        return unexpected(server_errc::not_a_request);
     }
     begin({.from = from, .number = m.number, .asked = m.asked, .until = now}, now, out);
     return {};
@@ -352,4 +352,4 @@ inline std::optional<steady_time> server::next_deadline() const {
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -38,7 +38,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// The answer to a request of a session.
 struct session_result {
@@ -655,4 +655,4 @@ inline void session::finish(std::uint64_t question, const call& c, reply answer,
     }
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

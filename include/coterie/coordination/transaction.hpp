@@ -10,16 +10,16 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// A key in a store, with its value and its revisions.
 struct key_value {
@@ -108,7 +108,7 @@ struct key_range {
     return {.key = std::move(prefix), .is_prefix = true};
 }
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination
 
 /// Encodes the fields in order.
 template <>
@@ -120,7 +120,7 @@ struct coterie::codec<coterie::coordination::key_value> {
         w.varint(k.modified);
         w.varint(k.lease);
     }
-    static std::expected<coterie::coordination::key_value, decode_error> decode(reader& r) {
+    static expected<coterie::coordination::key_value, decode_error> decode(reader& r) {
         coterie::coordination::key_value k;
         k.key = r.value<std::string>();
         k.value = r.value<std::string>();
@@ -138,7 +138,7 @@ struct coterie::codec<coterie::coordination::condition> {
         w.string(c.key);
         w.varint(c.modified);
     }
-    static std::expected<coterie::coordination::condition, decode_error> decode(reader& r) {
+    static expected<coterie::coordination::condition, decode_error> decode(reader& r) {
         coterie::coordination::condition c;
         c.key = r.value<std::string>();
         c.modified = r.varint();
@@ -154,7 +154,7 @@ struct coterie::codec<coterie::coordination::change> {
         encode_to(w, c.value);
         w.varint(c.lease);
     }
-    static std::expected<coterie::coordination::change, decode_error> decode(reader& r) {
+    static expected<coterie::coordination::change, decode_error> decode(reader& r) {
         coterie::coordination::change c;
         c.key = r.value<std::string>();
         c.value = r.value<std::optional<std::string>>();

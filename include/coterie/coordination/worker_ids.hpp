@@ -34,7 +34,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::coordination {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// Which worker ids there are, and how wrong clocks may be.
 struct worker_options {
@@ -399,4 +399,4 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::coordination
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -28,15 +28,15 @@
          : ::coterie::detail::assert_failed((options).find_bad(), __FILE__, __LINE__))
 #elif !defined(COTERIE_DETAIL_REQUIRE_VALID)
 // A program's own COTERIE_ASSERT takes no message, so the name of the option is printed first.
-#define COTERIE_DETAIL_REQUIRE_VALID(options)                                             \
-    do {                                                                                  \
-        if (const char* const bad_option = (options).find_bad())                          \
-            ::coterie::detail::print_broken_precondition(bad_option, __FILE__, __LINE__); \
-        COTERIE_ASSERT((options).find_bad() == nullptr);                                  \
+#define COTERIE_DETAIL_REQUIRE_VALID(options)                                                 \
+    do {                                                                                      \
+        if (const char* const bad_option = (options).find_bad())                              \
+            ::coterie::v0::detail::print_broken_precondition(bad_option, __FILE__, __LINE__); \
+        COTERIE_ASSERT((options).find_bad() == nullptr);                                      \
     } while (false)
 #endif
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The type of a handler for broken preconditions.
 ///
@@ -49,9 +49,12 @@ using assert_handler = void (*)(const char* condition, const char* file, unsigne
 /// Thread safety: none; call it before threads start.
 inline assert_handler set_assert_handler(assert_handler handler) noexcept;
 
+}  // namespace coterie::inline COTERIE_DETAIL_ABI
+
 // --- details ---------------------------------------------------------------------------------------
 
-namespace detail {
+// One handler serves both language modes.
+namespace coterie::COTERIE_DETAIL_SHARED_ABI::detail {
 
 inline void print_broken_precondition(const char* condition, const char* file, unsigned line) {
     std::fprintf(stderr, "%s:%u: precondition broken: %s\n", file, line, condition);
@@ -60,18 +63,24 @@ inline void print_broken_precondition(const char* condition, const char* file, u
 COTERIE_DETAIL_PROCESS_WIDE inline constinit assert_handler current_assert_handler =
     print_broken_precondition;
 
+}  // namespace coterie::COTERIE_DETAIL_SHARED_ABI::detail
+
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+namespace detail {
+
 [[noreturn]] inline void assert_failed(const char* condition, const char* file, unsigned line) {
-    current_assert_handler(condition, file, line);
+    v0::detail::current_assert_handler(condition, file, line);
     std::abort();
 }
 
 }  // namespace detail
 
 inline assert_handler set_assert_handler(assert_handler handler) noexcept {
-    const assert_handler previous = detail::current_assert_handler;
-    detail::current_assert_handler =
-        handler != nullptr ? handler : detail::print_broken_precondition;
+    const assert_handler previous = v0::detail::current_assert_handler;
+    v0::detail::current_assert_handler =
+        handler != nullptr ? handler : v0::detail::print_broken_precondition;
     return previous;
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

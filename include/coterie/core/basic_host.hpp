@@ -7,7 +7,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <span>
@@ -23,6 +22,7 @@
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>  // IWYU pragma: export
 #include <coterie/core/host_timer.hpp>   // IWYU pragma: export
@@ -33,7 +33,7 @@
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Runs the protocols of one node.
 ///
@@ -93,7 +93,7 @@ public:
     /// starts it at its first call, or soon after the program has returned. The pointer is valid as long as the host.
     /// Errors: host_errc.
     template <hostable_protocol P>
-    std::expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
+    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
 
     /// Returns the protocol with a name, or null. Requires: it is a P.
     template <hostable_protocol P>
@@ -198,12 +198,11 @@ private:
     /// Sets the only time at which `on_alarm` is called next, or none.
     virtual void set_alarm(std::optional<steady_time> when) = 0;
     /// Opens the log of a protocol, made by `new`.
-    virtual std::expected<any_record_log*, host_error> open_log(
-        const std::string& protocol_name) = 0;
+    virtual expected<any_record_log*, host_error> open_log(const std::string& protocol_name) = 0;
     /// Calls `group.write()`, and then `group.sync()` if that succeeds, in another thread. Then it calls `done` on the
     /// host's thread with the first error or none. It never calls `done` before it returns.
     virtual void write_group(group_commit& group,
-                             callback<void(const std::expected<void, record_log_error>&)> done) = 0;
+                             callback<void(const expected<void, record_log_error>&)> done) = 0;
     /// Reports that the disk has failed. Records that are not durable yet may be lost: the process must end.
     virtual void on_storage_failure(const record_log_error& error) = 0;
     /// Returns the boot number and the limits of this host. Its `max_message` counts a whole packet. `add` subtracts the
@@ -235,7 +234,7 @@ private:
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
     void store(detail::any_hosted& p);
     void write(detail::any_hosted& p);
-    void finish_store(detail::any_hosted& p, const std::expected<void, record_log_error>& result);
+    void finish_store(detail::any_hosted& p, const expected<void, record_log_error>& result);
     void schedule(detail::any_hosted& p);
     void arm();
     [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
@@ -270,4 +269,4 @@ private:
     bool is_halted_ = false;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -10,13 +10,13 @@
 
 #include <compare>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Why a call has no result.
 enum class call_errc : std::uint8_t {
@@ -72,7 +72,7 @@ struct call_error {
 
 /// The result of a call, or why it has none.
 template <class Value, class Cause>
-using call_result = std::expected<Value, call_error<Cause>>;
+using call_result = expected<Value, call_error<Cause>>;
 
 /// Names a call in flight, for `hosted::cancel`. A default one names none.
 struct call_id {
@@ -83,4 +83,4 @@ struct call_id {
     friend auto operator<=>(const call_id&, const call_id&) = default;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

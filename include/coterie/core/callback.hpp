@@ -15,7 +15,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A function to call later, such as `callback<void(int)>`.
 template <class Signature>
@@ -120,4 +120,4 @@ private:
     const actions* actions_ = nullptr;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

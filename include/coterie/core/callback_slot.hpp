@@ -7,7 +7,7 @@
 
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Keeps a handler that may replace itself while it runs.
 ///
@@ -50,4 +50,4 @@ private:
     bool is_next_set_ = false;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The way in which a message travels.
 enum class channel : std::uint8_t {
@@ -23,4 +23,4 @@ enum class channel : std::uint8_t {
     return "not a channel";
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -26,7 +26,7 @@
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The time of the calendar: nanoseconds since 1970-01-01T00:00:00Z, without leap seconds.
 using wall_time = std::chrono::sys_time<std::chrono::nanoseconds>;
@@ -264,4 +264,4 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 
 #endif
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

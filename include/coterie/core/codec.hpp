@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -22,11 +21,12 @@
 #include <coterie/core/detail/layout_search.hpp>
 #include <coterie/core/detail/wire_word.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/reader.hpp>
 #include <coterie/core/writer.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Encodes and decodes a type. Specialise it for your own types.
 ///
@@ -40,7 +40,7 @@ struct codec;
 template <class T>
 concept encodable = requires(writer& w, reader& r, const T& x) {
     codec<T>::encode(w, x);
-    { codec<T>::decode(r) } -> std::same_as<std::expected<T, decode_error>>;
+    { codec<T>::decode(r) } -> std::same_as<expected<T, decode_error>>;
 };
 
 /// A type with a codec and a default value, which `reader::value` can return.
@@ -66,27 +66,27 @@ template <encodable T>
 ///
 /// Errors: all of decode_errc. Complexity: linear in the input; memory as the limits say.
 template <encodable T>
-[[nodiscard]] constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                              const decode_limits& limits = {});
+[[nodiscard]] constexpr expected<T, decode_error> decode(std::span<const std::byte> input,
+                                                         const decode_limits& limits = {});
 
 /// Returns the encoding of a value, if `decode` with the same limits accepts it.
 ///
 /// `encode` knows no limits. Use this for bytes that must be readable later, while the value still exists.
 /// Errors: those that `decode` would return. Complexity: that of `encode` and `decode`.
 template <encodable T>
-[[nodiscard]] constexpr std::expected<std::vector<std::byte>, decode_error> try_encode(
+[[nodiscard]] constexpr expected<std::vector<std::byte>, decode_error> try_encode(
     const T& x, const decode_limits& limits = {}) {
     std::vector<std::byte> bytes = coterie::encode(x);
     const auto back = coterie::decode<T>(bytes, limits);
-    if (!back.has_value()) return std::unexpected(back.error());
+    if (!back.has_value()) return unexpected(back.error());
     return bytes;
 }
 
 // --- details ---------------------------------------------------------------------------------------
 
 template <encodable T>
-constexpr std::expected<T, decode_error> decode(std::span<const std::byte> input,
-                                                const decode_limits& limits) {
+constexpr expected<T, decode_error> decode(std::span<const std::byte> input,
+                                           const decode_limits& limits) {
     reader r(input, limits);
     return detail::read_to_end<T>(r);
 }
@@ -168,7 +168,7 @@ struct codec<T> {
             w.varint(x);
         }
     }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
+    static constexpr expected<T, decode_error> decode(reader& r) {
         if constexpr (sizeof(T) == 1) {
             return r.result(static_cast<T>(r.fixed<std::uint8_t>()));
         } else if constexpr (std::signed_integral<T>) {
@@ -186,7 +186,7 @@ struct codec<T> {
 template <>
 struct codec<bool> {
     static constexpr void encode(writer& w, bool x) { w.boolean(x); }
-    static constexpr std::expected<bool, decode_error> decode(reader& r) {
+    static constexpr expected<bool, decode_error> decode(reader& r) {
         return r.result(r.boolean());
     }
 };
@@ -195,7 +195,7 @@ struct codec<bool> {
 template <>
 struct codec<nothing> {
     static constexpr void encode(writer&, const nothing&) {}
-    static constexpr std::expected<nothing, decode_error> decode(reader& r) {
+    static constexpr expected<nothing, decode_error> decode(reader& r) {
         return r.result(nothing{});
     }
 };
@@ -203,9 +203,9 @@ struct codec<nothing> {
 template <>
 struct codec<std::string> {
     static constexpr void encode(writer& w, const std::string& x) { w.string(x); }
-    static std::expected<std::string, decode_error> decode(reader& r) {
+    static expected<std::string, decode_error> decode(reader& r) {
         const std::string_view text = r.string();
-        if (!r.count_memory(text.size() + 1, 1)) return std::unexpected(r.error());
+        if (!r.count_memory(text.size() + 1, 1)) return unexpected(r.error());
         return std::string(text);
     }
 };
@@ -217,14 +217,14 @@ struct codec<std::vector<T>> {
         w.varint(x.size());
         for (const auto& element : x) detail::encode_element<T>(w, element);
     }
-    static constexpr std::expected<std::vector<T>, decode_error> decode(reader& r) {
+    static constexpr expected<std::vector<T>, decode_error> decode(reader& r) {
         const std::size_t size = detail::decode_count(r);
         std::vector<T> x;
         x.reserve(r.reservable(size, sizeof(T)));
         for (std::size_t i = 0; i < size; ++i) {
             const std::size_t begin = r.offset();
             auto element = r.read<T>();
-            if (!element.has_value()) return std::unexpected(element.error());
+            if (!element.has_value()) return unexpected(element.error());
             if (r.offset() == begin && !detail::decode_no_bytes(r)) break;
             if constexpr (!std::is_nothrow_move_constructible_v<T>) {
                 // The vector would grow by copying such elements, which doubles the memory that they own.
@@ -246,7 +246,7 @@ struct codec<std::array<T, N>> {
     static constexpr void encode(writer& w, const std::array<T, N>& x) {
         for (const T& element : x) codec<T>::encode(w, element);
     }
-    static constexpr std::expected<std::array<T, N>, decode_error> decode(reader& r) {
+    static constexpr expected<std::array<T, N>, decode_error> decode(reader& r) {
         std::array<T, N> x{};
         for (T& element : x) element = r.value<T>();
         return r.result(std::move(x));
@@ -259,11 +259,11 @@ struct codec<std::pair<A, B>> {
         codec<A>::encode(w, x.first);
         codec<B>::encode(w, x.second);
     }
-    static constexpr std::expected<std::pair<A, B>, decode_error> decode(reader& r) {
+    static constexpr expected<std::pair<A, B>, decode_error> decode(reader& r) {
         auto first = r.read<A>();
-        if (!first.has_value()) return std::unexpected(first.error());
+        if (!first.has_value()) return unexpected(first.error());
         auto second = r.read<B>();
-        if (!second.has_value()) return std::unexpected(second.error());
+        if (!second.has_value()) return unexpected(second.error());
         return std::pair<A, B>(*std::move(first), *std::move(second));
     }
 };
@@ -274,10 +274,10 @@ struct codec<std::optional<T>> {
         w.boolean(x.has_value());
         if (x.has_value()) codec<T>::encode(w, *x);
     }
-    static constexpr std::expected<std::optional<T>, decode_error> decode(reader& r) {
+    static constexpr expected<std::optional<T>, decode_error> decode(reader& r) {
         if (!r.boolean()) return r.result(std::optional<T>());
         auto x = r.read<T>();
-        if (!x.has_value()) return std::unexpected(x.error());
+        if (!x.has_value()) return unexpected(x.error());
         return std::optional<T>(*std::move(x));
     }
 };
@@ -289,9 +289,9 @@ struct codec<T> {
         std::tuple_size_v<decltype(std::declval<const T&>().bytes())>;
 
     static constexpr void encode(writer& w, const T& x) { w.raw(x.bytes()); }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
+    static constexpr expected<T, decode_error> decode(reader& r) {
         const auto view = r.raw(size);
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         auto x = T::from_bytes(view.template first<size>());
         if constexpr (std::same_as<decltype(x), T>) {
             return x;
@@ -307,4 +307,4 @@ constexpr std::vector<std::uint64_t> reader::varint_column() {
     return value<std::vector<std::uint64_t>>();
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -12,10 +12,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
+#include <type_traits>
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Returns the CRC-32C checksum of some bytes.
 ///
@@ -85,11 +86,11 @@ constexpr std::uint32_t crc32c_portable(std::span<const std::byte> bytes,
 
 constexpr std::uint32_t crc32c(std::span<const std::byte> bytes, std::uint32_t before) noexcept {
 #if defined(__GNUC__) && defined(__x86_64__)
-    if !consteval {
+    if (!std::is_constant_evaluated()) {
         if (__builtin_cpu_supports("sse4.2")) return detail::crc32c_sse42(bytes, before);
     }
 #endif
     return detail::crc32c_portable(bytes, before);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -9,7 +9,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The reasons why bytes cannot be decoded.
 enum class decode_errc : std::uint8_t {
@@ -103,4 +103,4 @@ namespace detail {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -9,14 +9,14 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <type_traits>
 
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The reasons why there are no secure random bytes.
 enum class entropy_errc : std::uint8_t {
@@ -43,7 +43,7 @@ enum class entropy_errc : std::uint8_t {
 /// After an error do not use the contents of the span. A reference to a source is a source too.
 template <class E>
 concept entropy_source = requires(std::remove_reference_t<E>& source, std::span<std::byte> out) {
-    { source.fill(out) } noexcept -> std::same_as<std::expected<void, entropy_errc>>;
+    { source.fill(out) } noexcept -> std::same_as<expected<void, entropy_errc>>;
 };
 
 /// Repeatable bytes for tests: equal seeds give equal bytes on every platform. They are not secret.
@@ -54,7 +54,7 @@ public:
     explicit constexpr seeded_entropy(std::uint64_t seed) noexcept : random_(seed, "entropy") {}
 
     /// Never fails.
-    constexpr std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         std::byte word[8] = {};
         for (std::size_t i = 0; i < out.size(); ++i) {
             if (i % 8 == 0) detail::store<std::endian::little>(random_(), word);
@@ -67,4 +67,4 @@ private:
     rng random_;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

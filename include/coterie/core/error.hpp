@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The errors of the library: std::expected<T, E>, where E is an enum with a name for each cause, or a struct that also
+// The errors of the library: expected<T, E>, where E is an enum with a name for each cause, or a struct that also
 // says where it happened. Nothing throws.
 //
 // Every error enum has a function `describe(e)`, which returns a short phrase in lower case. Errors that hold more
@@ -10,12 +10,12 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>  // IWYU pragma: export
 #include <type_traits>
 
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/expected.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// An enum with a text for each value: `describe(e)` returns it.
 template <class E>
@@ -89,4 +89,4 @@ constexpr void parse_error::append_to(Out& out) const {
     detail::append_error_at(out, code, "position", position);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -8,7 +8,7 @@
 //       std::uint32_t amount = 1;
 //       COTERIE_FIELDS(item, amount)
 //   };
-//   std::expected<order, decode_error> back = decode<order>(encode(order{"tea", 3}));
+//   expected<order, decode_error> back = decode<order>(encode(order{"tea", 3}));
 //
 // Trailing fields that have their default value are not written. A field can therefore be added at the end of the line:
 // old bytes still open, and old values keep their bytes and their hash. Code that does not know a field refuses a
@@ -50,7 +50,7 @@
 
 // --- details ---------------------------------------------------------------------------------------
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 // This is the primary template, so that no specialisation of a user can be ambiguous with it.
 template <class T>
@@ -58,4 +58,4 @@ struct codec
     : std::conditional_t<detail::has_fields<T>, detail::fields_codec<T>, detail::default_codec<T>> {
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

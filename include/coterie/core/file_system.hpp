@@ -11,15 +11,15 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <vector>
 
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The reasons why an operation on files failed.
 enum class file_errc : std::uint8_t {
@@ -76,15 +76,15 @@ struct file_entry {
 template <class F>
 concept file_system = requires(F& files, const std::string& path, std::uint64_t number,
                                std::span<const std::byte> data, std::span<std::byte> into) {
-    { files.take_directory(path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.list(path) } -> std::same_as<std::expected<std::vector<file_entry>, file_errc>>;
-    { files.append(path, data) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.read(path, number, into) } -> std::same_as<std::expected<std::size_t, file_errc>>;
-    { files.truncate(path, number) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.remove(path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.rename(path, path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.sync(path) } -> std::same_as<std::expected<void, file_errc>>;
-    { files.sync_directory(path) } -> std::same_as<std::expected<void, file_errc>>;
+    { files.take_directory(path) } -> std::same_as<expected<void, file_errc>>;
+    { files.list(path) } -> std::same_as<expected<std::vector<file_entry>, file_errc>>;
+    { files.append(path, data) } -> std::same_as<expected<void, file_errc>>;
+    { files.read(path, number, into) } -> std::same_as<expected<std::size_t, file_errc>>;
+    { files.truncate(path, number) } -> std::same_as<expected<void, file_errc>>;
+    { files.remove(path) } -> std::same_as<expected<void, file_errc>>;
+    { files.rename(path, path) } -> std::same_as<expected<void, file_errc>>;
+    { files.sync(path) } -> std::same_as<expected<void, file_errc>>;
+    { files.sync_directory(path) } -> std::same_as<expected<void, file_errc>>;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

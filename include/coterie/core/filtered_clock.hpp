@@ -20,7 +20,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The options of a `filtered_clock`.
 struct filtered_clock_options {
@@ -116,4 +116,4 @@ private:
     std::atomic<steady_time::rep> stepped_at_{never};
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

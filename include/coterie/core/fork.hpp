@@ -24,7 +24,7 @@
 #include <new>
 #endif
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Keeps a value that every child process finds as zero bytes.
 ///
@@ -151,6 +151,6 @@ T* fork_wiped<T, AskKernel>::acquire() noexcept {
 
 #endif
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI
 
 #undef COTERIE_DETAIL_CAN_FORK

@@ -14,7 +14,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <utility>
@@ -22,11 +21,12 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A record log on any kind of files. See core/record_log.hpp for the functions.
 class any_record_log {
@@ -42,16 +42,16 @@ public:
     [[nodiscard]] virtual std::uint64_t next() const = 0;
     [[nodiscard]] virtual std::uint64_t covered() const = 0;
     [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
-    virtual std::expected<std::vector<std::byte>, error> read_snapshot() = 0;
-    virtual std::expected<void, error> replay(
+    virtual expected<std::vector<std::byte>, error> read_snapshot() = 0;
+    virtual expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
-    virtual std::expected<void, error> repair() { return {}; }
-    virtual std::expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
-    virtual std::expected<void, error> write() = 0;
-    virtual std::expected<void, error> sync() = 0;
-    virtual std::expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
-    virtual std::expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
-    virtual std::expected<void, error> finish_snapshot() = 0;
+    virtual expected<void, error> repair() { return {}; }
+    virtual expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
+    virtual expected<void, error> write() = 0;
+    virtual expected<void, error> sync() = 0;
+    virtual expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
+    virtual expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
+    virtual expected<void, error> finish_snapshot() = 0;
 };
 
 /// A record log on files of one type, as an `any_record_log`.
@@ -64,26 +64,26 @@ public:
     [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
     [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
     [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
-    std::expected<std::vector<std::byte>, error> read_snapshot() override {
+    expected<std::vector<std::byte>, error> read_snapshot() override {
         return log_.read_snapshot();
     }
-    std::expected<void, error> replay(
+    expected<void, error> replay(
         callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
         return log_.replay(visit);
     }
-    std::expected<void, error> repair() override { return log_.repair(); }
-    std::expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
+    expected<void, error> repair() override { return log_.repair(); }
+    expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
         return log_.append(record);
     }
-    std::expected<void, error> write() override { return log_.write(); }
-    std::expected<void, error> sync() override { return log_.sync(); }
-    std::expected<void, error> begin_snapshot(std::uint64_t covers) override {
+    expected<void, error> write() override { return log_.write(); }
+    expected<void, error> sync() override { return log_.sync(); }
+    expected<void, error> begin_snapshot(std::uint64_t covers) override {
         return log_.begin_snapshot(covers);
     }
-    std::expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
+    expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
         return log_.add_to_snapshot(part);
     }
-    std::expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
+    expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
 
 private:
     record_log<Files> log_;
@@ -131,9 +131,9 @@ public:
     /// Starts a group with everything that waits. Requires: can_begin().
     void begin();
     /// Passes the group to the files. After an error with can_repeat() call it again.
-    std::expected<void, error> write();
+    expected<void, error> write();
     /// Makes the group durable. Errors: as `write`. After an error with can_repeat() call `write` again.
-    std::expected<void, error> sync();
+    expected<void, error> sync();
     /// Ends the group. Returns: the token up to which everything is durable.
     persist_token finish();
 
@@ -156,8 +156,8 @@ private:
         bool is_begun = false;
     };
 
-    std::expected<void, error> write_records();
-    std::expected<void, error> write_part(snapshot& s);
+    expected<void, error> write_records();
+    expected<void, error> write_part(snapshot& s);
 
     any_record_log* log_;
     group waiting_;
@@ -205,7 +205,7 @@ inline void group_commit::begin() {
     std::swap(waiting_, under_way_);
 }
 
-inline std::expected<void, record_log_error> group_commit::write_records() {
+inline expected<void, record_log_error> group_commit::write_records() {
     const std::span<const std::byte> all(under_way_.bytes);
     while (appended_ < under_way_.ends.size()) {
         if (collected_ >= most_collected) {
@@ -220,7 +220,7 @@ inline std::expected<void, record_log_error> group_commit::write_records() {
             if (auto written = log_->write(); !written.has_value()) return written;
             number = log_->append(all.subspan(begin, size));
         }
-        if (!number.has_value()) return std::unexpected(number.error());
+        if (!number.has_value()) return unexpected(number.error());
         ++appended_;
         COTERIE_ASSERT(*number == under_way_.last - (under_way_.ends.size() - appended_));
         collected_ += size;
@@ -228,7 +228,7 @@ inline std::expected<void, record_log_error> group_commit::write_records() {
     return log_->write();
 }
 
-inline std::expected<void, record_log_error> group_commit::write_part(snapshot& s) {
+inline expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     if (!s.is_begun) {
         if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
         s.is_begun = true;
@@ -244,13 +244,13 @@ inline std::expected<void, record_log_error> group_commit::write_part(snapshot& 
     return added;
 }
 
-inline std::expected<void, record_log_error> group_commit::write() {
+inline expected<void, record_log_error> group_commit::write() {
     COTERIE_ASSERT(is_under_way_);
     if (auto written = write_records(); !written.has_value()) return written;
-    return snapshot_.has_value() ? write_part(*snapshot_) : std::expected<void, error>();
+    return snapshot_.has_value() ? write_part(*snapshot_) : expected<void, error>();
 }
 
-inline std::expected<void, record_log_error> group_commit::sync() {
+inline expected<void, record_log_error> group_commit::sync() {
     COTERIE_ASSERT(is_under_way_);
     if (!under_way_.ends.empty()) {
         if (auto synced = log_->sync(); !synced.has_value()) return synced;
@@ -273,4 +273,4 @@ inline persist_token group_commit::finish() {
     return durable_;
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

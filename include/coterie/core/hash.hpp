@@ -19,7 +19,7 @@
 #include <span>
 #include <string_view>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A hash of 128 bits, ordered as a number: high * 2^64 + low.
 struct digest128 {
@@ -86,4 +86,4 @@ private:
     XXH3_state_t state_{};  // reset reads some of it
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

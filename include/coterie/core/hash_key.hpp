@@ -35,7 +35,7 @@
 #include <coterie/core/hashable.hpp>
 #include <coterie/core/os_entropy.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The secret of a hash table: 128 random bits. A regular type.
 struct hash_key {
@@ -421,4 +421,4 @@ constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
     return h.finish();
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A type with a std::hash, whose equal values have equal hashes.
 template <class T>
@@ -17,4 +17,4 @@ concept hashable = std::equality_comparable<T> && requires(const T& x) {
     { std::hash<T>()(x) } -> std::convertible_to<std::size_t>;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -8,13 +8,13 @@
 
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <type_traits>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The reasons why a high-water mark cannot be used.
 enum class mark_errc : std::uint8_t {
@@ -42,25 +42,23 @@ enum class mark_errc : std::uint8_t {
 /// A generator calls it from one thread at a time.
 template <class M>
 concept high_water_mark = requires(std::remove_reference_t<M>& mark, sys_milliseconds t) {
-    { mark.load() } -> std::same_as<std::expected<sys_milliseconds, mark_errc>>;
-    { mark.store(t) } -> std::same_as<std::expected<void, mark_errc>>;
+    { mark.load() } -> std::same_as<expected<sys_milliseconds, mark_errc>>;
+    { mark.store(t) } -> std::same_as<expected<void, mark_errc>>;
 };
 
 /// Stands for no high-water mark. After a restart ids may repeat if the clock went back.
 struct no_mark {
-    static std::expected<sys_milliseconds, mark_errc> load() noexcept {
-        return sys_milliseconds::min();
-    }
-    static std::expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
+    static expected<sys_milliseconds, mark_errc> load() noexcept { return sys_milliseconds::min(); }
+    static expected<void, mark_errc> store(sys_milliseconds) noexcept { return {}; }
 };
 
 /// A high-water mark in memory, for tests. Lend it to several generators in turn.
 class memory_mark {
 public:
     /// Returns the time that was stored last, or the minimum.
-    [[nodiscard]] std::expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
+    [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
     /// Stores a time. Never fails.
-    std::expected<void, mark_errc> store(sys_milliseconds t) noexcept {
+    expected<void, mark_errc> store(sys_milliseconds t) noexcept {
         t_ = t;
         ++stores_;
         return {};
@@ -74,4 +72,4 @@ private:
     std::uint64_t stores_ = 0;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

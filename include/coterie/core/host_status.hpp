@@ -11,7 +11,7 @@
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The reasons why a protocol cannot run on a host.
 enum class host_errc : std::uint8_t {
@@ -103,4 +103,4 @@ inline void host_status::append_to(std::string& out) const {
     append_field(out, "exceptions", exceptions);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

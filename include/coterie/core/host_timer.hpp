@@ -8,7 +8,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Names a timer, for `host::cancel_timer`. A default one names none. Timers fire in the order of these values.
 struct host_timer {
@@ -19,4 +19,4 @@ struct host_timer {
     friend auto operator<=>(const host_timer&, const host_timer&) = default;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

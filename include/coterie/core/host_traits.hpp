@@ -13,7 +13,7 @@
 
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The boot number of a host, and the limits of its network and its disk.
 struct host_traits {
@@ -53,4 +53,4 @@ namespace detail {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

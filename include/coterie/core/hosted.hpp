@@ -6,7 +6,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -23,6 +22,7 @@
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/protocol.hpp>
@@ -30,7 +30,7 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 class host;
 
@@ -166,7 +166,7 @@ private:
     hosted(host& on, std::string name, P p)
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
-    std::expected<void, host_error> recover();
+    expected<void, host_error> recover();
     void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
@@ -239,4 +239,4 @@ private:
     int carrying_out_ = 0;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

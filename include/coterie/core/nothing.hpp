@@ -10,11 +10,11 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// An empty value, for templates that need a value. A regular type; its encoding has no bytes.
 struct nothing {
     friend constexpr auto operator<=>(const nothing&, const nothing&) = default;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <expected>
 #include <span>
 #include <utility>
 
@@ -32,9 +31,10 @@ extern "C" __declspec(dllimport) unsigned char __stdcall SystemFunction036(void*
 #include <coterie/core/detail/chacha20.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fork.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Takes secure random bytes from the operating system at each call.
 ///
@@ -42,7 +42,7 @@ namespace coterie::inline v0 {
 /// `not_ready`.
 /// Complexity: a system call for each 256 bytes. Thread safety: any number of threads.
 struct system_entropy {
-    [[nodiscard]] static std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept;
+    [[nodiscard]] static expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept;
 };
 
 /// Expands a key of `Source` into many secure bytes, and erases what it gave out.
@@ -59,7 +59,7 @@ public:
     explicit fast_key_erasure(Source source) noexcept : source_(std::forward<Source>(source)) {}
 
     /// Fills all of `out` with secure bytes.
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         state* const s = state_.get();
         if (s != nullptr && out.size() <= s->left) [[likely]] {
             take(*s, out);
@@ -102,8 +102,8 @@ private:
         s.left -= out.size();
     }
 
-    std::expected<void, entropy_errc> fill_slowly(std::span<std::byte> out) noexcept;
-    std::expected<void, entropy_errc> refill(state& s) noexcept;
+    expected<void, entropy_errc> fill_slowly(std::span<std::byte> out) noexcept;
+    expected<void, entropy_errc> refill(state& s) noexcept;
 
     [[no_unique_address]] Source source_{};
     fork_wiped<state> state_;
@@ -115,10 +115,10 @@ using os_entropy = fast_key_erasure<system_entropy>;
 // --- details ---------------------------------------------------------------------------------------
 
 template <entropy_source Source>
-std::expected<void, entropy_errc> fast_key_erasure<Source>::fill_slowly(
+expected<void, entropy_errc> fast_key_erasure<Source>::fill_slowly(
     std::span<std::byte> out) noexcept {
     state* const s = state_.acquire();
-    if (s == nullptr) return std::unexpected(entropy_errc::out_of_memory);
+    if (s == nullptr) return unexpected(entropy_errc::out_of_memory);
     while (!out.empty()) {
         if (s->left == 0) {
             if (const auto refilled = refill(*s); !refilled) return refilled;
@@ -131,7 +131,7 @@ std::expected<void, entropy_errc> fast_key_erasure<Source>::fill_slowly(
 }
 
 template <entropy_source Source>
-std::expected<void, entropy_errc> fast_key_erasure<Source>::refill(state& s) noexcept {
+expected<void, entropy_errc> fast_key_erasure<Source>::refill(state& s) noexcept {
     if (!s.keyed || s.spent >= reseed_interval) {
         if (const auto seeded = source_.fill(std::span(s.stream, key_size)); !seeded) {
             erase(&s, sizeof(state));
@@ -155,7 +155,7 @@ std::expected<void, entropy_errc> fast_key_erasure<Source>::refill(state& s) noe
     return {};
 }
 
-inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byte> out) noexcept {
+inline expected<void, entropy_errc> system_entropy::fill(std::span<std::byte> out) noexcept {
     constexpr std::size_t most = 256;  // at most this much comes whole, whatever the system
     while (!out.empty()) {
         const std::size_t size = out.size() < most ? out.size() : most;
@@ -163,21 +163,21 @@ inline std::expected<void, entropy_errc> system_entropy::fill(std::span<std::byt
         const auto got = ::getrandom(out.data(), size, GRND_NONBLOCK);
         if (got < 0) {
             if (errno == EINTR) continue;
-            return std::unexpected(errno == EAGAIN ? entropy_errc::not_ready
-                                                   : entropy_errc::unavailable);
+            return unexpected(errno == EAGAIN ? entropy_errc::not_ready
+                                              : entropy_errc::unavailable);
         }
         out = out.subspan(static_cast<std::size_t>(got));
 #elif defined(_WIN32)
         if (SystemFunction036(out.data(), static_cast<unsigned long>(size)) == 0) {
-            return std::unexpected(entropy_errc::unavailable);
+            return unexpected(entropy_errc::unavailable);
         }
         out = out.subspan(size);
 #else
-        if (::getentropy(out.data(), size) != 0) return std::unexpected(entropy_errc::unavailable);
+        if (::getentropy(out.data(), size) != 0) return unexpected(entropy_errc::unavailable);
         out = out.subspan(size);
 #endif
     }
     return {};
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/utf8.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Calls `use(code, bytes)` for each character, as it is to be printed.
 template <class Use>
@@ -107,4 +107,4 @@ constexpr void pad_to(std::string& out, std::size_t start, std::size_t width) {
     if (has < width) out.append(width - has, ' ');
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

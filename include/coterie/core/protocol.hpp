@@ -20,7 +20,6 @@
 
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -29,8 +28,9 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The number of a record that a protocol asks to write. Zero means none.
 ///
@@ -166,9 +166,7 @@ concept protocol =
     requires(P& p, const P& const_p, const typename P::address& from,
              const typename P::message& message, steady_time now, typename P::output& out) {
         p.start(now, out);
-        {
-            p.receive(from, message, now, out)
-        } -> std::same_as<std::expected<void, typename P::error>>;
+        { p.receive(from, message, now, out) } -> std::same_as<expected<void, typename P::error>>;
         p.tick(now, out);
         { const_p.next_deadline() } -> std::same_as<std::optional<steady_time>>;
         out.messages;
@@ -189,7 +187,7 @@ concept persistent_protocol =
 /// A persistent protocol that its driver can rebuild from its records.
 ///
 /// After a restart a new object gets the latest snapshot, if there is one, and then each record after it, in order.
-/// Then it is started. If `restore` or `replay` returns an error as a std::expected, a std::error_code or a std::errc,
+/// Then it is started. If `restore` or `replay` returns an error as a expected, a std::error_code or a std::errc,
 /// `host::add` fails with bad_record.
 template <class P>
 concept recoverable_protocol =
@@ -265,4 +263,4 @@ concept member_protocol = protocol<P> && requires(P& p) {
     { p.take_changed_members() } -> std::same_as<std::optional<std::vector<std::string>>>;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -19,7 +19,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A generator that returns 32 or 64 random bits: `rng`, std::mt19937, std::mt19937_64 and others.
 ///
@@ -178,4 +178,4 @@ constexpr bool bernoulli(G&& g, double p) {
     return uniform_real(g) < p;
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -8,7 +8,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string_view>
 #include <type_traits>
@@ -20,8 +19,9 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/wire_word.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 namespace detail {
 class layout_search;
@@ -70,7 +70,7 @@ public:
     constexpr std::vector<T> fixed_column();
     /// Reads a value with its codec. Errors: those of the codec; limit_exceeded if it is too deep.
     template <class T>
-    constexpr std::expected<T, decode_error> read();
+    constexpr expected<T, decode_error> read();
     /// Reads a value with its codec. After an error it returns a default-constructed one.
     template <std::default_initializable T>
     constexpr T value();
@@ -80,10 +80,10 @@ public:
     /// The first error. Requires: !ok().
     [[nodiscard]] constexpr decode_error error() const noexcept;
     /// Reports that the value read last is invalid. The first error stays. Returns: that error.
-    constexpr std::unexpected<decode_error> fail(decode_errc code) noexcept;
+    constexpr unexpected<decode_error> fail(decode_errc code) noexcept;
     /// Returns `value`, or the first error.
     template <class T>
-    constexpr std::expected<std::remove_cvref_t<T>, decode_error> result(T&& value) const;
+    constexpr expected<std::remove_cvref_t<T>, decode_error> result(T&& value) const;
     /// Reports an error if bytes are left. Returns: ok().
     constexpr bool finish() noexcept;
 
@@ -105,7 +105,7 @@ private:
     friend struct detail::wire_access;
 
     template <class T, bool InPlace>
-    constexpr std::expected<T, decode_error> read_with_codec();
+    constexpr expected<T, decode_error> read_with_codec();
 
     constexpr std::uint64_t long_varint() noexcept;
     constexpr void set_error(decode_errc code, std::size_t offset) noexcept;
@@ -150,9 +150,9 @@ constexpr decode_error reader::error() const noexcept {
     return error_;
 }
 
-constexpr std::unexpected<decode_error> reader::fail(decode_errc code) noexcept {
+constexpr unexpected<decode_error> reader::fail(decode_errc code) noexcept {
     set_error(code, last_);
-    return std::unexpected(error_);
+    return unexpected(error_);
 }
 
 constexpr bool reader::finish() noexcept {
@@ -161,8 +161,8 @@ constexpr bool reader::finish() noexcept {
 }
 
 template <class T>
-constexpr std::expected<std::remove_cvref_t<T>, decode_error> reader::result(T&& value) const {
-    if (failed_) return std::unexpected(error_);
+constexpr expected<std::remove_cvref_t<T>, decode_error> reader::result(T&& value) const {
+    if (failed_) return unexpected(error_);
     return std::forward<T>(value);
 }
 
@@ -295,10 +295,10 @@ constexpr std::vector<T> reader::fixed_column() {
 }
 
 template <class T>
-constexpr std::expected<T, decode_error> reader::read() {
+constexpr expected<T, decode_error> reader::read() {
     if (depth_ >= limits_.max_depth) set_error(decode_errc::limit_exceeded, offset_);
-    if (failed_) return std::unexpected(error_);
-    if consteval {
+    if (failed_) return unexpected(error_);
+    if (std::is_constant_evaluated()) {
         return read_with_codec<T, false>();
     } else {
         return read_with_codec<T, true>();
@@ -308,13 +308,13 @@ constexpr std::expected<T, decode_error> reader::read() {
 // With one return statement, the compiler builds the value where the caller wants it. In a constant expression g++ 12
 // destroys such a value too early, so there it is moved.
 template <class T, bool InPlace>
-constexpr std::expected<T, decode_error> reader::read_with_codec() {
+constexpr expected<T, decode_error> reader::read_with_codec() {
     ++depth_;
     auto x = codec<T>::decode(*this);
     --depth_;
     // A codec may return an error of its own, or forget to ask for one that happened.
     if (!x.has_value()) set_error(x.error().code, x.error().offset);
-    if (failed_) x = std::unexpected(error_);
+    if (failed_) x = unexpected(error_);
     if constexpr (InPlace) {
         return x;
     } else {
@@ -329,4 +329,4 @@ constexpr T reader::value() {
     return *std::move(x);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -27,7 +27,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -43,11 +42,12 @@
 #include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/detail/segment_reader.hpp>
 #include <coterie/core/detail/succeeds.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The options of a record log. You may choose others each time that you open it.
 struct record_log_options {
@@ -88,7 +88,7 @@ class record_log {
 public:
     /// The result of a call that may fail.
     template <class T>
-    using result = std::expected<T, record_log_error>;
+    using result = expected<T, record_log_error>;
 
     /// Opens a log or makes a new one. Reads all records after the snapshot and checks them. A log that is damaged, has lost
     /// durable records or is of a later version is not changed.
@@ -97,11 +97,10 @@ public:
     static result<record_log> open(Files& files, std::string directory,
                                    const record_log_options& options = {}) {
         if (const char* const bad = options.find_bad())
-            return std::unexpected(
+            return unexpected(
                 record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
         record_log log(files, std::move(directory), options);
-        if (const auto done = log.recover(); !done.has_value())
-            return std::unexpected(done.error());
+        if (const auto done = log.recover(); !done.has_value()) return unexpected(done.error());
         return log;
     }
     record_log(record_log&&) noexcept = default;
@@ -128,7 +127,7 @@ public:
     /// returns a bool stops with false. It must not call the log.
     ///
     /// Errors: as write; damaged, if that happened after the log was opened; visit_failed, if `visit` returns an error as
-    /// a std::expected, a std::error_code or a std::errc.
+    /// a expected, a std::error_code or a std::errc.
     /// Complexity: linear. The memory holds one record, or 256 KiB.
     template <class Visit>
     result<void> replay(Visit&& visit);
@@ -249,10 +248,9 @@ void record_log<Files>::collect(std::span<const std::byte> record) {
 
 template <file_system Files>
 auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
-    if (const auto usable = files_.usable(); !usable.has_value())
-        return std::unexpected(usable.error());
+    if (const auto usable = files_.usable(); !usable.has_value()) return unexpected(usable.error());
     if (leftovers_.has_value())
-        if (const auto done = repair(); !done.has_value()) return std::unexpected(done.error());
+        if (const auto done = repair(); !done.has_value()) return unexpected(done.error());
     if (record.size() > max_record_bytes())
         return detail::log_error(record_log_errc::record_too_large, files_.directory());
     if (collected_.size() + record.size() > options_.max_collected_bytes)
@@ -307,7 +305,7 @@ auto record_log<Files>::begin_segment() -> result<void> {
     }
     const std::uint64_t first = written_ + 1;
     const auto size = files_.make(new_segment(), {.kind = 'r', .number = first, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
+    if (!size.has_value()) return unexpected(size.error());
     return add_segment({.first = first, .size = *size});
 }
 
@@ -345,11 +343,11 @@ auto record_log<Files>::replay(Visit&& visit) -> result<void> {
         const std::uint64_t end = i + 1 < segments_.size() ? segments_[i + 1].first : next_;
         if (end <= covered_ + 1) continue;
         auto records = open(segments_[i]);
-        if (!records.has_value()) return std::unexpected(records.error());
+        if (!records.has_value()) return unexpected(records.error());
         while (records->number() < end) {
             const std::uint64_t number = records->number();
             const auto record = records->next_whole();
-            if (!record.has_value()) return std::unexpected(record.error());
+            if (!record.has_value()) return unexpected(record.error());
             if (number <= covered_) continue;
             if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
                 visit(number, *record);
@@ -375,7 +373,7 @@ auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
     if (const auto done = repair(); !done.has_value()) return done;
     begun_.reset();
     const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
+    if (!size.has_value()) return unexpected(size.error());
     begun_ = snapshot{.covers = covers, .size = *size, .unsynced = 0, .sum = salt_};
     return {};
 }
@@ -438,11 +436,11 @@ auto record_log<Files>::read_snapshot() const -> result<std::vector<std::byte>> 
     if (covered_ == 0) return data;
     detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
     const auto salt = detail::read_header(file, 's', covered_);
-    if (!salt.has_value()) return std::unexpected(salt.error());
+    if (!salt.has_value()) return unexpected(salt.error());
     constexpr std::uint64_t begin = detail::log_file_header::size;
     data.resize(static_cast<std::size_t>(snapshot_size_ - begin));
     if (const auto done = file.read(begin, data); !done.has_value())
-        return std::unexpected(done.error());
+        return unexpected(done.error());
     const auto damaged = detail::log_error(record_log_errc::damaged, file.path(), begin);
     if (data.size() < 4) return damaged;
     const auto sum = detail::load<std::uint32_t, std::endian::little>(&data[data.size() - 4]);
@@ -458,7 +456,7 @@ auto record_log<Files>::recover() -> result<void> {
     const auto no_log = detail::log_error(record_log_errc::no_log, files_.directory());
     if (!options_.create && !files_.files().list(files_.directory()).has_value()) return no_log;
     const auto found = files_.take();
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     for (const file_entry& f : *found)
         if (const auto first = detail::number_in(f.name, ".log"))
             segments_.push_back({.first = *first, .size = f.size});
@@ -509,7 +507,7 @@ auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) ->
     if (covered_ != 0) {
         detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
         const auto salt = detail::read_header(file, 's', covered_);
-        if (!salt.has_value()) return std::unexpected(salt.error());
+        if (!salt.has_value()) return unexpected(salt.error());
     }
     std::vector<std::string>& leftovers = leftovers_.emplace();
     for (const file_entry& f : found)
@@ -542,10 +540,10 @@ auto record_log<Files>::check_segments() -> result<void> {
         const bool is_last = i + 1 == segments_.size();
         const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
         auto records = open(segments_[i]);
-        if (!records.has_value()) return std::unexpected(records.error());
+        if (!records.has_value()) return unexpected(records.error());
         while (records->number() < end) {
             const auto record = records->next();
-            if (!record.has_value()) return std::unexpected(record.error());
+            if (!record.has_value()) return unexpected(record.error());
             if (!record->has_value()) break;
         }
         if (is_last) return end_after_crash(*records);
@@ -560,7 +558,7 @@ auto record_log<Files>::check_segments() -> result<void> {
 template <file_system Files>
 auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
     const auto synced = last.find_synced();
-    if (!synced.has_value()) return std::unexpected(synced.error());
+    if (!synced.has_value()) return unexpected(synced.error());
     if (*synced >= last.number() && *synced > covered_)
         return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
     synced_ = written_ = std::max(*synced, covered_);
@@ -575,14 +573,14 @@ auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
 template <file_system Files>
 auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<void> {
     auto records = open(from);
-    if (!records.has_value()) return std::unexpected(records.error());
+    if (!records.has_value()) return unexpected(records.error());
     const auto size = files_.make(new_segment(), {.kind = 'r', .number = next_, .salt = salt_});
-    if (!size.has_value()) return std::unexpected(size.error());
+    if (!size.has_value()) return unexpected(size.error());
     segment fresh{.first = next_, .size = *size};
     while (records->number() < end) {
         const std::uint64_t number = records->number();
         const auto record = records->next_whole();
-        if (!record.has_value()) return std::unexpected(record.error());
+        if (!record.has_value()) return unexpected(record.error());
         if (number < fresh.first) continue;
         collect(*record);
         constexpr std::size_t enough = 1024 * 1024;
@@ -597,4 +595,4 @@ auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<
     return files_.usable();
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

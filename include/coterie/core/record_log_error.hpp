@@ -10,7 +10,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/file_system.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The reasons why a call of a record log failed.
 enum class record_log_errc : std::uint8_t {
@@ -96,4 +96,4 @@ struct record_log_error {
     friend bool operator==(const record_log_error&, const record_log_error&) = default;
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -21,7 +21,7 @@ extern "C" __declspec(dllimport) void __stdcall Sleep(unsigned long milliseconds
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A type that can wait until a time, or for a duration.
 template <class S, class TimePoint = steady_time>
@@ -144,4 +144,4 @@ inline bool blocking_sleeper::sleep_for(saturated_nanoseconds d) noexcept {
     return sleep_until(saturating_add(steady_clock::now(), d));
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -22,7 +22,7 @@
 #include <coterie/core/printable.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A type that a status field can hold: a number, a bool or a text.
 template <class T>
@@ -76,4 +76,4 @@ constexpr void append_field(std::string& out, std::string_view name, const T& va
     }
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -15,7 +15,7 @@
 
 #include <coterie/core/error.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A type that writes a text of at most `T::max_text_size` characters.
 template <class T>
@@ -55,4 +55,4 @@ template <text_form T>
     return with_text(x, [](std::string_view text) { return std::string(text); });
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

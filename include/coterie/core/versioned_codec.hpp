@@ -11,7 +11,7 @@
 //           w.varint(p.number);
 //           if (version >= 2) w.string(p.note);                          // new in version 2
 //       }
-//       static std::expected<ping, decode_error> decode(reader& r, std::uint8_t version) {
+//       static expected<ping, decode_error> decode(reader& r, std::uint8_t version) {
 //           ping p{.number = r.varint()};
 //           if (version >= 2) p.note = r.string();
 //           return r.result(p);
@@ -25,11 +25,11 @@
 
 #include <concepts>
 #include <cstdint>
-#include <expected>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Encodes a type in each version that a node speaks. Specialise it for your messages.
 ///
@@ -46,7 +46,7 @@ struct versioned_codec {
         codec<T>::encode(w, x);
     }
     /// Reads a value. Requires: oldest <= version <= newest.
-    static std::expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/)
+    static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/)
         requires encodable<T>
     {
         return codec<T>::decode(r);
@@ -59,7 +59,7 @@ concept versioned = requires(writer& w, reader& r, const T& x, std::uint8_t vers
     requires 0 < versioned_codec<T>::oldest;
     requires versioned_codec<T>::oldest <= versioned_codec<T>::newest;
     versioned_codec<T>::encode(w, x, version);
-    { versioned_codec<T>::decode(r, version) } -> std::same_as<std::expected<T, decode_error>>;
+    { versioned_codec<T>::decode(r, version) } -> std::same_as<expected<T, decode_error>>;
 };
 
 /// Encodes a value in its newest version, or in its `version_of`, after the number of that version.
@@ -74,12 +74,12 @@ void encode_newest(writer& w, const T& x) {
 
 /// Decodes a value after the number of its version. Errors: unsupported_version; those of the codec.
 template <versioned T>
-[[nodiscard]] std::expected<T, decode_error> decode_version(reader& r) {
+[[nodiscard]] expected<T, decode_error> decode_version(reader& r) {
     const std::uint8_t version = r.version(versioned_codec<T>::newest);
     if (r.ok() && version < versioned_codec<T>::oldest)
         return r.fail(decode_errc::unsupported_version);
-    if (!r.ok()) return std::unexpected(r.error());
+    if (!r.ok()) return unexpected(r.error());
     return versioned_codec<T>::decode(r, version);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -8,13 +8,13 @@
 //   struct point { std::int64_t x, y; };
 //   template <> struct coterie::codec<point> {
 //       static void encode(writer& w, const point& p) { w.svarint(p.x); w.svarint(p.y); }
-//       static std::expected<point, decode_error> decode(reader& r) {
+//       static expected<point, decode_error> decode(reader& r) {
 //           const point p{.x = r.svarint(), .y = r.svarint()};
 //           return r.result(p);
 //       }
 //   };
 //   std::vector<std::byte> bytes = encode(point{3, -4});
-//   std::expected<point, decode_error> back = decode<point>(bytes);
+//   expected<point, decode_error> back = decode<point>(bytes);
 //
 // A reader keeps its first error, and returns zeros and empty spans from then on. So a decoder reads everything and
 // asks once, at the end. Integers are LEB128 varints (signed ones zigzag) or little-endian words. Floating-point

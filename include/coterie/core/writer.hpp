@@ -10,13 +10,14 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/wire_word.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Appends encoded values to a vector of bytes, which the caller owns and may reuse.
 ///
@@ -121,7 +122,7 @@ constexpr void writer::bytes(std::span<const std::byte> bytes) {
 
 constexpr void writer::string(std::string_view text) {
     varint(text.size());
-    if consteval {
+    if (std::is_constant_evaluated()) {
         for (const char c : text) out_->push_back(static_cast<std::byte>(c));
     } else {
         raw(std::as_bytes(std::span(text)));  // one copy
@@ -145,4 +146,4 @@ constexpr void writer::fixed_column(std::span<const T> values) {
     }
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -5,16 +5,16 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A part of the encoding of a large delta, a probe, or the acknowledgement of either.
 ///
@@ -49,7 +49,7 @@ struct anti_entropy_message {
     friend bool operator==(const anti_entropy_message&, const anti_entropy_message&) = default;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// The numbers, the kind of the message, its delta or part, and a CRC-32C of these.
 template <coterie::crdt::delta_lattice State>
@@ -71,7 +71,7 @@ struct coterie::codec<coterie::crdt::anti_entropy_message<State>> {
         }
         w.fixed(crc32c(w.written_since(begin)));
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         const std::size_t begin = r.offset();
         message m;
         for (std::uint64_t* number : {&m.session, &m.receiver, &m.since, &m.up_to})

@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// Options of anti_entropy: the interval, the size of the buffer, and the sizes of messages.
 struct anti_entropy_options {
@@ -36,4 +36,4 @@ struct anti_entropy_options {
     }
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -8,7 +8,7 @@
 
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// Why anti_entropy refuses a message.
 ///
@@ -81,4 +81,4 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -7,7 +7,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <utility>
@@ -18,6 +17,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>  // IWYU pragma: export
@@ -29,7 +29,7 @@
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -93,13 +93,13 @@ public:
     /// Errors: that of f; reused_dot; update_in_progress if it is called from f. Complexity: that of the change; for
     /// a type of your own, that of a copy and of `delta_since`.
     template <class F>
-    std::expected<void, crdt_errc> update(steady_time now, F&& f) {
-        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
+    expected<void, crdt_errc> update(steady_time now, F&& f) {
+        if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         make_room();
         const coterie::detail::counted_scope updating(updates_);
         detail::transaction<State> work(state_);
         auto delta = detail::apply_change(work, state_, f);
-        if (!delta.has_value()) return std::unexpected(delta.error());
+        if (!delta.has_value()) return unexpected(delta.error());
         buffer(std::move(*delta));
         work.keep();
         wake(now);
@@ -109,9 +109,9 @@ public:
     /// Merges a delta or a state, and sends it to the peers. Unlike `update`, it never copies the whole value.
     ///
     /// Errors: reused_dot; update_in_progress.
-    std::expected<void, crdt_errc> merge(steady_time now, State delta) {
-        if (updates_ > 0) return std::unexpected(crdt_errc::update_in_progress);
-        if (has_reused_dot(delta)) return std::unexpected(crdt_errc::reused_dot);
+    expected<void, crdt_errc> merge(steady_time now, State delta) {
+        if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
+        if (has_reused_dot(delta)) return unexpected(crdt_errc::reused_dot);
         make_room();
         state_.merge(delta);
         buffer(std::move(delta));
@@ -146,8 +146,8 @@ public:
     /// Takes a message from a peer: merges a delta and acknowledges it, or notes an acknowledgement.
     ///
     /// Errors: anti_entropy_errc.
-    std::expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const Address& from, const message& m, steady_time now,
+                                  output& out);
 
     /// Sends each peer what is new to it, and asks those that do not answer, if it is time.
     void tick(steady_time now, output& out);
@@ -162,7 +162,7 @@ private:
     using peer = detail::sync_peer<State, Address>;
     using route = detail::delta_route<Address>;
 
-    [[nodiscard]] std::unexpected<error> refuse(error cause) noexcept;
+    [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
     [[nodiscard]] std::optional<error> fault_of(const peer* sender, const message& m) const;
     [[nodiscard]] bool has_reused_dot(const State& delta) const {
         return detail::reused_dots<State>::exist(state_, delta);
@@ -225,7 +225,7 @@ private:
     void on_delta(peer& from, const message& m, steady_time now, output& out);
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
 
-    std::expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
+    expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
     void on_acknowledged_part(peer& p, const message& m, steady_time now, output& out);
 
     template <class Delta>
@@ -272,4 +272,4 @@ private:
     bool forwards_ = true;        // A delta_mesh decides by itself which deltas of peers go on.
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

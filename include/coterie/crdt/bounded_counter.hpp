@@ -19,18 +19,18 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -58,12 +58,11 @@ public:
     ///
     /// Errors: invalid_amount if it is negative or not whole; counter_overflow if all that was ever put in does not fit
     /// 64 bits.
-    std::expected<bounded_counter, crdt_errc> increment(const Replica& r,
-                                                        detail::amount amount = 1) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+    expected<bounded_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > ~std::uint64_t{0} - put_in().saturated()) {
-            return std::unexpected(crdt_errc::counter_overflow);
+            return unexpected(crdt_errc::counter_overflow);
         }
         return move(r, r, n);
     }
@@ -71,13 +70,12 @@ public:
     /// Takes an amount from the quota of `r`. Returns: the delta.
     ///
     /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that `r` ever took does not fit 64 bits.
-    std::expected<bounded_counter, crdt_errc> decrement(const Replica& r,
-                                                        detail::amount amount = 1) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+    expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+        if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        if (n > quota(r)) return std::unexpected(crdt_errc::not_enough_quota);
+        if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
-        if (n > ~std::uint64_t{0} - before) return std::unexpected(crdt_errc::counter_overflow);
+        if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
         delta.taken_.raise(r, before + n);
         taken_.raise(r, before + n);
@@ -88,11 +86,11 @@ public:
     ///
     /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that was ever moved between the two does not
     /// fit 64 bits.
-    std::expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
-                                                       detail::amount amount) {
-        if (!amount.is_count()) return std::unexpected(crdt_errc::invalid_amount);
+    expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
+                                                  detail::amount amount) {
+        if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        if (n > quota(from)) return std::unexpected(crdt_errc::not_enough_quota);
+        if (n > quota(from)) return unexpected(crdt_errc::not_enough_quota);
         if (from == to) return bounded_counter();
         return move(from, to, n);
     }
@@ -159,11 +157,11 @@ private:
         }
     }
 
-    std::expected<bounded_counter, crdt_errc> move(const Replica& from, const Replica& to,
-                                                   std::uint64_t n) {
+    expected<bounded_counter, crdt_errc> move(const Replica& from, const Replica& to,
+                                              std::uint64_t n) {
         const move_type m{from, to};
         const std::uint64_t before = moved_.at(m);
-        if (n > ~std::uint64_t{0} - before) return std::unexpected(crdt_errc::counter_overflow);
+        if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
         delta.moved_.raise(m, before + n);
         moved_.raise(m, before + n);
@@ -174,7 +172,7 @@ private:
     causality::detail::counter_table<Replica, 1> taken_;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// Encodes the transfers, then what was taken.
 template <coterie::encodable Replica>
@@ -185,13 +183,13 @@ struct coterie::codec<coterie::crdt::bounded_counter<Replica>> {
         c.moved_.encode(w);
         c.taken_.encode(w);
     }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static expected<counter, decode_error> decode(reader& r) {
         counter c;
         constexpr std::uint64_t most = ~std::uint64_t{0};
         auto moved = decltype(c.moved_)::decode(r, most);
-        if (!moved.has_value()) return std::unexpected(moved.error());
+        if (!moved.has_value()) return unexpected(moved.error());
         auto taken = decltype(c.taken_)::decode(r, most);
-        if (!taken.has_value()) return std::unexpected(taken.error());
+        if (!taken.has_value()) return unexpected(taken.error());
         c.moved_ = std::move(*moved);
         c.taken_ = std::move(*taken);
         return c;
@@ -200,7 +198,7 @@ struct coterie::codec<coterie::crdt::bounded_counter<Replica>> {
 
 // --- details ---------------------------------------------------------------------------------------
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Whose quota went to whom; what a replica put in itself went from it to it.
 template <class Replica>
@@ -211,7 +209,7 @@ struct quota_move {
     friend constexpr bool operator==(const quota_move&, const quota_move&) = default;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
 
 /// Both replicas.
 template <coterie::encodable Replica>
@@ -220,7 +218,7 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
         encode_to(w, m.from);
         encode_to(w, m.to);
     }
-    static std::expected<crdt::detail::quota_move<Replica>, decode_error> decode(reader& r) {
+    static expected<crdt::detail::quota_move<Replica>, decode_error> decode(reader& r) {
         auto from = r.value<Replica>();
         auto to = r.value<Replica>();
         return r.result(crdt::detail::quota_move<Replica>{std::move(from), std::move(to)});

@@ -6,7 +6,7 @@
 // to another type are an error that says where.
 //
 //   std::vector<std::byte> bytes = crdt::seal(cart);
-//   auto theirs = crdt::open<crdt::or_set<std::string>>(bytes);   // std::expected<..., decode_error>
+//   auto theirs = crdt::open<crdt::or_set<std::string>>(bytes);   // expected<..., decode_error>
 //
 //   bytes   0-3  "CRDT"     4  version     5  type     6-  signature, then the value     last 4  CRC-32C of the rest
 //
@@ -23,18 +23,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
-#include <expected>
 #include <span>
 #include <vector>
 
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A lattice that `seal` and `open` take.
 ///
@@ -60,12 +60,12 @@ template <sealable L>
 /// Errors: those that `open` would return, such as limit_exceeded for a value that nests too deeply, or the error of a
 /// codec that refuses its own value. Complexity: that of `seal` and `open`.
 template <sealable L>
-[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
+[[nodiscard]] expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
 
 /// Returns the bytes of a value, if `open` with the same limits accepts them.
 template <sealable L>
-[[nodiscard]] std::expected<std::vector<std::byte>, decode_error> try_seal(
-    const L& value, const decode_limits& limits);
+[[nodiscard]] expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
+                                                                      const decode_limits& limits);
 
 /// Returns the bytes of a value in the envelope of version 1 or 2, for a reader that is not yet upgraded.
 ///
@@ -82,12 +82,12 @@ template <sealable L>
 /// another type of element, key, timestamp or replica; unsupported_version; those of the value's codec. The checksum
 /// is tested before anything is decoded. Complexity: linear.
 template <sealable L>
-[[nodiscard]] std::expected<L, decode_error> open(std::span<const std::byte> bytes);
+[[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes);
 
 /// Returns the value that `bytes` hold, within the given limits.
 template <sealable L>
-[[nodiscard]] std::expected<L, decode_error> open(std::span<const std::byte> bytes,
-                                                  const decode_limits& limits);
+[[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes,
+                                             const decode_limits& limits);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -157,7 +157,7 @@ constexpr decode_limits limits_for_input(std::size_t size) noexcept {
 
 /// Reads the bytes of an envelope before its checksum.
 template <class L>
-std::expected<L, decode_error> read_envelope(reader& r) {
+expected<L, decode_error> read_envelope(reader& r) {
     for (const std::byte wanted : envelope_magic) {
         if (r.fixed<std::uint8_t>() != std::to_integer<std::uint8_t>(wanted))
             r.fail(decode_errc::invalid_value);
@@ -174,7 +174,7 @@ std::expected<L, decode_error> read_envelope(reader& r) {
         // The writer takes version 4 only for what needs it, so a value has one envelope.
         const bool needs_version_4 = is_padded || has_tag_of_version_4(r.read_since(begin));
         if (r.ok() && needs_version_4 != (version == version_with_padding))
-            return std::unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
+            return unexpected(decode_error{decode_errc::unsupported_version, begin - 1});
     } else if (version == 0 || version > version_without_signature<L>) {
         r.fail(decode_errc::unsupported_version);
     } else if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(L::type_on_wire)) {
@@ -182,17 +182,17 @@ std::expected<L, decode_error> read_envelope(reader& r) {
     }
     if constexpr (has_later_envelope<L>) {
         if (r.ok() && codec<L>::has_version(r) != (version > 1))
-            return std::unexpected(decode_error{decode_errc::invalid_value, r.offset()});
+            return unexpected(decode_error{decode_errc::invalid_value, r.offset()});
     }
     return coterie::detail::read_to_end<L>(r);
 }
 
 /// Reads back the envelope of a value, and pads it if `open` would not allow the memory. Errors: those of the decoder.
 template <class L>
-std::expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
+expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const L& value) {
     const std::span<const std::byte> sealed(bytes.data(), bytes.size() - checksum_size);
     reader r(sealed, coterie::detail::stored_limits());
-    if (!read_envelope<L>(r).has_value()) return std::unexpected(r.error());
+    if (!read_envelope<L>(r).has_value()) return unexpected(r.error());
     const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
     // The same types may take more memory on the reader's platform, so half of the limit stays free.
     if (memory > limits_for_input(bytes.size()).max_memory / 2)
@@ -221,19 +221,19 @@ std::vector<std::byte> seal(const L& value) {
 }
 
 template <sealable L>
-std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value) {
+expected<std::vector<std::byte>, decode_error> try_seal(const L& value) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
     const auto read_back = detail::make_openable(bytes, value);
-    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    if (!read_back.has_value()) return unexpected(read_back.error());
     return bytes;
 }
 
 template <sealable L>
-std::expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
-                                                             const decode_limits& limits) {
+expected<std::vector<std::byte>, decode_error> try_seal(const L& value,
+                                                        const decode_limits& limits) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
     const auto read_back = crdt::open<L>(bytes, limits);
-    if (!read_back.has_value()) return std::unexpected(read_back.error());
+    if (!read_back.has_value()) return unexpected(read_back.error());
     return bytes;
 }
 
@@ -244,23 +244,23 @@ std::vector<std::byte> seal_without_signature(const L& value) {
 }
 
 template <sealable L>
-std::expected<L, decode_error> open(std::span<const std::byte> bytes) {
+expected<L, decode_error> open(std::span<const std::byte> bytes) {
     return crdt::open<L>(bytes, detail::limits_for_input(bytes.size()));
 }
 
 template <sealable L>
-std::expected<L, decode_error> open(std::span<const std::byte> bytes, const decode_limits& limits) {
+expected<L, decode_error> open(std::span<const std::byte> bytes, const decode_limits& limits) {
     constexpr std::size_t header = detail::envelope_magic.size() + 2;
     if (bytes.size() < header + detail::checksum_size) {
-        return std::unexpected(decode_error{decode_errc::truncated, bytes.size()});
+        return unexpected(decode_error{decode_errc::truncated, bytes.size()});
     }
     const auto sealed = bytes.first(bytes.size() - detail::checksum_size);
     reader checksum(bytes.subspan(sealed.size()));
     if (checksum.fixed<std::uint32_t>() != crc32c(sealed)) {
-        return std::unexpected(decode_error{decode_errc::damaged, sealed.size()});
+        return unexpected(decode_error{decode_errc::damaged, sealed.size()});
     }
     reader r(sealed, limits);
     return detail::read_envelope<L>(r);
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -7,7 +7,7 @@
 
 #include <coterie/core/error.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// Why a replicated value refuses a change. The value has not changed then.
 enum class crdt_errc : std::uint8_t {
@@ -52,4 +52,4 @@ enum class crdt_errc : std::uint8_t {
     return "unknown crdt error";
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

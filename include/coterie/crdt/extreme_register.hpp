@@ -12,18 +12,18 @@
 // every value without one.
 
 #include <concepts>
-#include <expected>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -106,9 +106,9 @@ public:
     static constexpr wire_type type_on_wire = wire_type::min_register;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// An optional value.
 template <class Register>
@@ -120,7 +120,7 @@ struct codec<Register> {
         w.boolean(x.best_.has_value());
         if (x.best_.has_value()) encode_to(w, *x.best_);
     }
-    static std::expected<Register, decode_error> decode(reader& r) {
+    static expected<Register, decode_error> decode(reader& r) {
         Register x;
         auto best = r.value<std::optional<typename Register::element>>();
         if (best.has_value() && r.count_memory(1, detail::held_bytes<typename Register::element>))
@@ -129,4 +129,4 @@ struct codec<Register> {
     }
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

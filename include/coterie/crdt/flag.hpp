@@ -11,16 +11,15 @@
 //
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529.
 
-#include <expected>
-
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -41,7 +40,7 @@ public:
     /// Returns whether the flag is enabled, as far as is known here.
     [[nodiscard]] bool is_enabled() const noexcept { return this->is_marked(); }
     /// Enables the flag. Returns: the delta. Errors: dots_exhausted.
-    std::expected<ew_flag, crdt_errc> enable(const Replica& r) { return this->mark(r); }
+    expected<ew_flag, crdt_errc> enable(const Replica& r) { return this->mark(r); }
     /// Disables the flag. Returns: the delta.
     ew_flag disable(const Replica& /*r*/) { return this->unmark(); }
 
@@ -63,7 +62,7 @@ public:
     /// Enables the flag. Returns: the delta.
     dw_flag enable(const Replica& /*r*/) { return this->unmark(); }
     /// Disables the flag. Returns: the delta. Errors: dots_exhausted.
-    std::expected<dw_flag, crdt_errc> disable(const Replica& r) { return this->mark(r); }
+    expected<dw_flag, crdt_errc> disable(const Replica& r) { return this->mark(r); }
 
 private:
     friend class detail::marks<dw_flag, Replica>;
@@ -79,9 +78,9 @@ class marks : public causal_value<Derived, dot_values<nothing, Replica>, Replica
 protected:
     [[nodiscard]] bool is_marked() const noexcept { return !this->state_.store().is_empty(); }
 
-    std::expected<Derived, crdt_errc> mark(const Replica& r) {
+    expected<Derived, crdt_errc> mark(const Replica& r) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         Derived delta = unmark();
         delta.state_.store().insert(*event, {});
         delta.state_.context.insert(*event);
@@ -100,4 +99,4 @@ protected:
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

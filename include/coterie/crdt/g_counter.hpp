@@ -4,7 +4,7 @@
 // A counter that only grows. Each replica counts its own increments, and the value is the sum.
 //
 //   crdt::g_counter<> visits;
-//   auto delta = visits.increment(me, 3);      // std::expected<g_counter, crdt_errc>
+//   auto delta = visits.increment(me, 3);      // expected<g_counter, crdt_errc>
 //   visits.merge(theirs);
 //   visits.value();
 //
@@ -15,18 +15,18 @@
 
 #include <compare>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -55,12 +55,12 @@ public:
     ///
     /// Errors: invalid_amount if it is negative or not whole; counter_overflow if the replica's count, or the value,
     /// does not fit 64 bits.
-    std::expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
-        std::expected<g_counter, crdt_errc> delta;
+    expected<g_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+        expected<g_counter, crdt_errc> delta;
         if (!amount.is_count()) {
-            delta = std::unexpected(crdt_errc::invalid_amount);
+            delta = unexpected(crdt_errc::invalid_amount);
         } else if (!count(r, amount.magnitude(), *delta)) {
-            delta = std::unexpected(crdt_errc::counter_overflow);
+            delta = unexpected(crdt_errc::counter_overflow);
         }
         return delta;
     }
@@ -125,7 +125,7 @@ private:
     std::uint64_t bound_ = 0;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// Encodes the replicas and their counts, sorted.
 template <coterie::encodable Replica>
@@ -133,9 +133,9 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
     using counter = crdt::g_counter<Replica>;
 
     static void encode(writer& w, const counter& c) { c.counts_.encode(w); }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static expected<counter, decode_error> decode(reader& r) {
         auto table = decltype(counter::counts_)::decode(r, ~std::uint64_t{0});
-        if (!table.has_value()) return std::unexpected(table.error());
+        if (!table.has_value()) return unexpected(table.error());
         counter c;
         c.counts_ = std::move(*table);
         c.bound_ = c.value();

@@ -14,12 +14,12 @@
 #include <algorithm>
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <iterator>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/layered_set.hpp>
@@ -27,7 +27,7 @@
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <std::totally_ordered T>
 class two_phase_set;
@@ -231,7 +231,7 @@ private:
     g_set<T> removed_;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// Encodes the elements, sorted.
 template <coterie::encodable T>
@@ -241,10 +241,10 @@ struct coterie::codec<coterie::crdt::g_set<T>> {
         for (const T& element : x) coterie::detail::encode_element(w, element);
     }
     /// Errors: invalid_value if elements are not in order.
-    static std::expected<crdt::g_set<T>, decode_error> decode(reader& r) {
+    static expected<crdt::g_set<T>, decode_error> decode(reader& r) {
         auto elements = r.value<std::vector<T>>();
         (void)r.count_memory(elements.size(), 3 * sizeof(T));  // while a chunk grows
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         typename crdt::detail::layered_set<T>::layer rows;
         for (T& element : elements) {
             if (!rows.append_decoded(std::move(element))) return r.fail(decode_errc::invalid_value);
@@ -262,7 +262,7 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
         encode_to(w, x.added_);
         encode_to(w, x.removed_);
     }
-    static std::expected<crdt::two_phase_set<T>, decode_error> decode(reader& r) {
+    static expected<crdt::two_phase_set<T>, decode_error> decode(reader& r) {
         crdt::two_phase_set<T> x;
         x.added_ = r.value<crdt::g_set<T>>();
         x.removed_ = r.value<crdt::g_set<T>>();

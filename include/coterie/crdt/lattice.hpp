@@ -5,7 +5,7 @@
 // which states arrive does not matter, and repetitions do no harm: replicas that have merged the same states are
 // equal. A change returns a *delta*, a small state of the same type with this change alone.
 //
-//   auto delta = cart.add(me, "apples");     // std::expected: a replica's events can run out
+//   auto delta = cart.add(me, "apples");     // expected: a replica's events can run out
 //   send(encode(*delta));                    // ... and elsewhere:
 //   theirs.merge(*decode<crdt::or_set<std::string>>(bytes));
 //
@@ -21,7 +21,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A replicated value: `merge` takes states in any order, and repetitions do no harm.
 ///
@@ -70,4 +70,4 @@ struct reused_dots {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

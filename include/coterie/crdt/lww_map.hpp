@@ -16,7 +16,6 @@
 #include <compare>
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <optional>
 #include <utility>
 
@@ -24,6 +23,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
@@ -31,7 +31,7 @@
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A map where the latest assignment to each key wins.
 ///
@@ -276,7 +276,7 @@ void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     alive_ += news.alive_;
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// A count, then the rows by key: key, timestamp, writer, and the value, if there is one.
 template <coterie::encodable_with_default Key, coterie::encodable Value,
@@ -295,7 +295,7 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         }
     }
     /// Errors: invalid_value where keys are not in order.
-    static std::expected<map, decode_error> decode(reader& r) {
+    static expected<map, decode_error> decode(reader& r) {
         map m;
         const std::size_t size = r.count(3);
         (void)r.count_memory(size, 3 * sizeof(typename map::row));  // while a chunk grows

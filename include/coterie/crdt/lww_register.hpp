@@ -17,7 +17,6 @@
 
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -26,12 +25,13 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A register where the latest assignment wins.
 ///
@@ -113,7 +113,7 @@ private:
     last_type last_;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// Encodes whether there is an assignment; then its timestamp, replica and value.
 template <coterie::encodable_with_default T, coterie::encodable_with_default Timestamp,
@@ -128,7 +128,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
         encode_to(w, std::get<1>(*x.last_));
         encode_to(w, std::get<2>(*x.last_));
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         if (!r.boolean()) return r.result(std::move(x));
         auto timestamp = r.value<Timestamp>();

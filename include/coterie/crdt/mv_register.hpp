@@ -16,18 +16,18 @@
 #include <algorithm>
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <utility>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A register that keeps all concurrent assignments.
 ///
@@ -43,9 +43,9 @@ public:
     static constexpr wire_type type_on_wire = wire_type::mv_register;
 
     /// Replaces all values that were seen here by one. Returns: the delta. Errors: dots_exhausted.
-    std::expected<mv_register, crdt_errc> assign(const Replica& r, T v) {
+    expected<mv_register, crdt_errc> assign(const Replica& r, T v) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         mv_register delta;
         // The copies that may throw are before all changes.
         delta.state_.store().insert(*event, v);
@@ -81,4 +81,4 @@ public:
     }
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -28,7 +28,6 @@
 
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -37,6 +36,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
@@ -50,7 +50,7 @@
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 namespace detail {
 
@@ -101,8 +101,8 @@ public:
     /// a value over dots that is no current copy of this one; update_in_progress if f changes the map itself, or
     /// copies or encodes a map of values over dots.
     template <class F>
-    std::expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        std::expected<or_map, crdt_errc> delta;
+    expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
+        expected<or_map, crdt_errc> delta;
         std::optional<crdt_errc> error;
         if (this->loan().refuses_change()) {
             error = crdt_errc::update_in_progress;
@@ -111,7 +111,7 @@ public:
         } else {
             error = update_copy(r, key, f, *delta);
         }
-        if (error.has_value()) delta = std::unexpected(*error);
+        if (error.has_value()) delta = unexpected(*error);
         return delta;
     }
 
@@ -462,7 +462,7 @@ void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found
     this->know(event);
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// Encodes a map of g_counters or pn_counters with a version, and decodes the layouts of all releases.
 template <class Key, class Value, class Replica>

@@ -5,7 +5,7 @@
 // A removed element leaves nothing behind but a number for each replica.
 //
 //   crdt::or_set<std::string> cart;
-//   auto delta = cart.add(me, "apples");      // std::expected<or_set, crdt_errc>
+//   auto delta = cart.add(me, "apples");      // expected<or_set, crdt_errc>
 //   cart.remove(me, "pears");                 // a delta as well; nothing if there are none
 //   cart.merge(theirs);                       // a state or a delta, in any order, any number of times
 //   for (const auto& x : cart) ...
@@ -18,19 +18,19 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_table.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A set where an add wins over a concurrent remove.
 ///
@@ -54,9 +54,9 @@ public:
     constexpr or_set() noexcept {}
 
     /// Adds an element, as an event of `r`. Returns: the delta. Errors: dots_exhausted.
-    std::expected<or_set, crdt_errc> add(const Replica& r, T x) {
+    expected<or_set, crdt_errc> add(const Replica& r, T x) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         return add_as(*event, std::move(x));
     }
 
@@ -112,9 +112,9 @@ public:
 
 private:
     // In a large file g++ stops inlining, and the calls would be a third of the cost.
-    [[gnu::flatten]] std::expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
-                                                             detail::held<T>&& x) {
-        std::expected<or_set, crdt_errc> delta;
+    [[gnu::flatten]] expected<or_set, crdt_errc> add_as(const causality::dot<Replica>& event,
+                                                        detail::held<T>&& x) {
+        expected<or_set, crdt_errc> delta;
         auto& change = delta->state_;
         // The copy that may throw is before all changes.
         change.store().insert_first(event, detail::value_in(x));
@@ -145,4 +145,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

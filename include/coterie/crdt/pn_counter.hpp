@@ -12,17 +12,17 @@
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.1.3.
 
 #include <cstdint>
-#include <expected>
 #include <utility>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A counter that goes up and down. The value may be below zero.
 ///
@@ -44,14 +44,14 @@ public:
     ///
     /// Errors: invalid_amount if it is not whole; counter_overflow if all increments together, or all decrements, do
     /// not fit 64 bits.
-    std::expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
+    expected<pn_counter, crdt_errc> increment(const Replica& r, detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::down_ : &pn_counter::up_, r, amount);
     }
 
     /// Subtracts a number of any arithmetic type. A negative one counts as an increment. Returns: the delta.
     ///
     /// Errors: as increment.
-    std::expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+    expected<pn_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
         return count(amount.is_negative() ? &pn_counter::up_ : &pn_counter::down_, r, amount);
     }
 
@@ -83,13 +83,13 @@ private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
 
-    [[gnu::always_inline]] std::expected<pn_counter, crdt_errc> count(
+    [[gnu::always_inline]] expected<pn_counter, crdt_errc> count(
         g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
-        std::expected<pn_counter, crdt_errc> delta;
+        expected<pn_counter, crdt_errc> delta;
         if (!amount.is_exact()) {
-            delta = std::unexpected(crdt_errc::invalid_amount);
+            delta = unexpected(crdt_errc::invalid_amount);
         } else if (!(this->*side).count(r, amount.magnitude(), (*delta).*side)) {
-            delta = std::unexpected(crdt_errc::counter_overflow);
+            delta = unexpected(crdt_errc::counter_overflow);
         }
         return delta;
     }
@@ -98,7 +98,7 @@ private:
     g_counter<Replica> down_;
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
 
 /// Encodes the increments, then the decrements.
 template <coterie::encodable Replica>
@@ -109,7 +109,7 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
         encode_to(w, c.up_);
         encode_to(w, c.down_);
     }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static expected<counter, decode_error> decode(reader& r) {
         counter c;
         c.up_ = r.value<crdt::g_counter<Replica>>();
         c.down_ = r.value<crdt::g_counter<Replica>>();

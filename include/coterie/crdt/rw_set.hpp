@@ -16,7 +16,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 #include <vector>
 
@@ -26,6 +25,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/keyed_stores.hpp>
@@ -33,7 +33,7 @@
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// A set where a remove wins over a concurrent add.
 ///
@@ -58,28 +58,26 @@ public:
     /// Adds an element, also if it was removed before. Returns: the delta. Errors: dots_exhausted.
     ///
     /// It overrules the removes that were seen here.
-    std::expected<rw_set, crdt_errc> add(const Replica& r, const T& x) { return write(r, x, true); }
+    expected<rw_set, crdt_errc> add(const Replica& r, const T& x) { return write(r, x, true); }
 
     /// Removes an element, also if it has not been added yet. Returns: the delta. Errors: dots_exhausted.
     ///
     /// It overrules the adds that were seen here, and the adds that do not know of it.
-    std::expected<rw_set, crdt_errc> remove(const Replica& r, const T& x) {
-        return write(r, x, false);
-    }
+    expected<rw_set, crdt_errc> remove(const Replica& r, const T& x) { return write(r, x, false); }
 
     /// Removes all elements, each by an event of its own. Returns: the delta.
     ///
     /// Errors: dots_exhausted if there are not enough events for all elements; then all stay.
-    std::expected<rw_set, crdt_errc> clear(const Replica& r) {
+    expected<rw_set, crdt_errc> clear(const Replica& r) {
         rw_set delta;
         const auto& entries = this->state_.store().entries();
         const auto in = static_cast<std::uint64_t>(
             std::ranges::count_if(entries, [](const auto& e) { return is_in(e->second); }));
         if (in == 0) return delta;
         const auto first = this->next_event(r);
-        if (!first.has_value()) return std::unexpected(first.error());
+        if (!first.has_value()) return unexpected(first.error());
         if (causality::max_counter - first->counter < in - 1) {
-            return std::unexpected(crdt_errc::dots_exhausted);
+            return unexpected(crdt_errc::dots_exhausted);
         }
         // Copies come first: after them nothing is but moved.
         rows_type marked;
@@ -175,9 +173,9 @@ private:
             marks.entries(), [&seen](const auto& e) { return e.value() || seen.contains(e.at); });
     }
 
-    std::expected<rw_set, crdt_errc> write(const Replica& r, const T& x, bool is_added) {
+    expected<rw_set, crdt_errc> write(const Replica& r, const T& x, bool is_added) {
         const auto event = this->next_event(r);
-        if (!event.has_value()) return std::unexpected(event.error());
+        if (!event.has_value()) return unexpected(event.error());
         rw_set delta;
         rows_type marked;
         typename rows_type::taken_type taken;
@@ -217,4 +215,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -15,7 +15,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// The replicated value that an envelope holds.
 ///
@@ -61,4 +61,4 @@ constexpr bool is_library_template(wire_type t) noexcept {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -10,32 +10,32 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/error.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// Wall time in whole milliseconds: the time in most ids.
 using coterie::sys_milliseconds;
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 using coterie::detail::load;
 using coterie::detail::mix64;
 using coterie::detail::store;
 
 /// Milliseconds since 1970 in the 48 bits that a ULID and a UUIDv7 have for them.
-constexpr std::expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
+constexpr expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcept {
     const auto since_epoch = t.time_since_epoch().count();
-    if (since_epoch < 0) return std::unexpected(id_errc::before_epoch);
+    if (since_epoch < 0) return unexpected(id_errc::before_epoch);
     const auto unix_ms = static_cast<std::uint64_t>(since_epoch);
-    if (unix_ms >> 48 != 0) return std::unexpected(id_errc::time_exhausted);
+    if (unix_ms >> 48 != 0) return unexpected(id_errc::time_exhausted);
     return unix_ms;
 }
 
@@ -69,4 +69,4 @@ struct bits128 {
     friend constexpr auto operator<=>(const bits128&, const bits128&) = default;
 };
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

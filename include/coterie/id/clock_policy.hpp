@@ -14,7 +14,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/id/error.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// What a generator does when the clock is behind its last id.
 enum class on_regression : std::uint8_t {
@@ -217,4 +217,4 @@ constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attemp
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

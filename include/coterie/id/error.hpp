@@ -5,11 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 
 #include <coterie/core/error.hpp>  // IWYU pragma: export
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The reasons why an id cannot be made.
 enum class id_errc : std::uint8_t {
@@ -69,8 +69,8 @@ namespace detail {
 
 /// The error of a text that has not the length that it should have, at the first character too many or where
 /// the first one is missing.
-constexpr std::unexpected<parse_error> wrong_length(std::size_t size, std::size_t wanted) noexcept {
-    return std::unexpected(parse_error{parse_errc::wrong_length, size < wanted ? size : wanted});
+constexpr unexpected<parse_error> wrong_length(std::size_t size, std::size_t wanted) noexcept {
+    return unexpected(parse_error{parse_errc::wrong_length, size < wanted ? size : wanted});
 }
 
 /// Not constexpr: a literal that is no id calls it, and so does not compile.
@@ -78,4 +78,4 @@ inline void invalid_id_literal() {}
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -3,7 +3,7 @@
 
 // Makes an id in one line, without a generator of your own:
 //
-//   std::expected<id::ulid, id::id_error> order = id::generate_ulid();
+//   expected<id::ulid, id::id_error> order = id::generate_ulid();
 //
 // Each thread has its own generators behind these functions. They use the machine's clock and the entropy of the
 // operating system. A child of fork() starts with new random bits. For another policy, clock or source, make a
@@ -14,10 +14,10 @@
 
 #include <array>
 #include <cstddef>
-#include <expected>
 #include <span>
 
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
@@ -26,19 +26,19 @@
 #include <coterie/id/uuid.hpp>
 #include <coterie/id/uuid_v7_generator.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// Makes a ULID with the present time.
 /// Errors: no_entropy, no_memory, before_epoch. Complexity: as ulid_generator. Thread safety: any number of threads.
-[[nodiscard]] inline std::expected<ulid, id_error> generate_ulid();
+[[nodiscard]] inline expected<ulid, id_error> generate_ulid();
 
 /// Makes a version 7 UUID with the present time, by method 2 of RFC 9562.
 /// Errors: no_entropy, no_memory, before_epoch. Complexity: as uuid_v7_generator. Thread safety: any number of threads.
-[[nodiscard]] inline std::expected<uuid, id_error> generate_uuid_v7();
+[[nodiscard]] inline expected<uuid, id_error> generate_uuid_v7();
 
 /// Makes a version 4 UUID: 122 secure random bits.
 /// Errors: no_entropy. Thread safety: any number of threads.
-[[nodiscard]] inline std::expected<uuid, id_error> generate_uuid_v4();
+[[nodiscard]] inline expected<uuid, id_error> generate_uuid_v4();
 
 /// Gives the calling thread's generators new random bits. Call it after a virtual machine was cloned or restored.
 inline void reseed_this_thread() noexcept;
@@ -105,23 +105,23 @@ inline constexpr auto next_or_restart = [](auto& ids) {
     return made;
 };
 
-inline std::expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
+inline expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
-    if (!entropy.fill(bytes).has_value()) return std::unexpected(id_error{id_errc::no_entropy});
+    if (!entropy.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
     return uuid::compose_v4(bytes);
 }
 
 }  // namespace detail
 
-inline std::expected<ulid, id_error> generate_ulid() {
+inline expected<ulid, id_error> generate_ulid() {
     return detail::with_this_threads(&detail::thread_generators::ulids, detail::next_or_restart);
 }
 
-inline std::expected<uuid, id_error> generate_uuid_v7() {
+inline expected<uuid, id_error> generate_uuid_v7() {
     return detail::with_this_threads(&detail::thread_generators::uuids, detail::next_or_restart);
 }
 
-inline std::expected<uuid, id_error> generate_uuid_v4() {
+inline expected<uuid, id_error> generate_uuid_v4() {
     return detail::with_this_threads(&detail::thread_generators::entropy, [](os_entropy& entropy) {
         return detail::make_uuid_v4(entropy);
     });
@@ -134,4 +134,4 @@ inline void reseed_this_thread() noexcept {
     detail::with_this_threads(&detail::thread_generators::entropy, reseed);
 }
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

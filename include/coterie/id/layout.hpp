@@ -26,7 +26,7 @@
 
 #include <coterie/id/bits128.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The role of a field in an id.
 enum class field_role : std::uint8_t {
@@ -165,4 +165,4 @@ struct layout_check {
     static constexpr bool ok = true;
 };
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -20,7 +20,7 @@
 #include <coterie/id/layout.hpp>
 #include <coterie/id/snowflake.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 namespace layouts {
 
@@ -142,4 +142,4 @@ consteval auto operator""_js_safe53(unsigned long long value) {
 
 }  // namespace literals
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -16,7 +16,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/sharing.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The right to make ids as `worker` until `expires`.
 struct worker_lease {
@@ -111,4 +111,4 @@ private:
 /// A lease that your program renews while generators in any thread use it.
 using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by_threads>;
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

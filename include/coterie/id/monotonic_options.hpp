@@ -13,7 +13,7 @@
 
 #include <coterie/id/clock_policy.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The step between two ids of the same unit of time.
 enum class tail_increment : std::uint8_t {
@@ -36,4 +36,4 @@ struct monotonic_options {
     }
 };
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -20,7 +20,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -30,13 +29,14 @@
 
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/detail/field_places.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 namespace detail {
 
@@ -83,7 +83,7 @@ public:
     constexpr snowflake() = default;
 
     /// Makes the id of a number. Errors: out_of_range if it has a bit that the layout leaves unused.
-    [[nodiscard]] static constexpr std::expected<snowflake, parse_error> from_value(
+    [[nodiscard]] static constexpr expected<snowflake, parse_error> from_value(
         std::uint64_t value) noexcept;
 
     /// Makes the id of a constant. A number that is out of range does not compile.
@@ -93,24 +93,23 @@ public:
     ///
     /// Errors: wrong_length (nothing, or more than 20 digits), invalid_character, not_canonical (a
     /// leading zero), out_of_range (too large for the layout). Never reads past `text`.
-    [[nodiscard]] static constexpr std::expected<snowflake, parse_error> parse(
+    [[nodiscard]] static constexpr expected<snowflake, parse_error> parse(
         std::string_view text) noexcept;
 
     /// Makes the id of its 8 bytes, big-endian. Errors: as from_value.
-    [[nodiscard]] static constexpr std::expected<snowflake, parse_error> from_bytes(
+    [[nodiscard]] static constexpr expected<snowflake, parse_error> from_bytes(
         std::span<const std::byte, 8> bytes) noexcept;
 
     /// Makes the id of a time, a node and a sequence number. The time is rounded down to the layout's unit. If the
     /// layout has several node fields, the node is their bits side by side. Pass 0 for a field that the layout does
     /// not have.
     /// Errors: before_epoch, time_exhausted, node_too_large, sequence_too_large.
-    [[nodiscard]] static constexpr std::expected<snowflake, id_errc> compose(
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> compose(
         sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept;
 
     /// Returns the smallest id of the unit of time that has `t`: the begin of a search by time.
     /// Errors: before_epoch, time_exhausted.
-    [[nodiscard]] static constexpr std::expected<snowflake, id_errc> min_at(
-        sys_milliseconds t) noexcept
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> min_at(sys_milliseconds t) noexcept
         requires(sorts_by_time)
     {
         return compose(t, 0, 0);
@@ -118,8 +117,7 @@ public:
 
     /// Returns the largest id of the unit of time that has `t`: the end of a search by time, included.
     /// Errors: before_epoch, time_exhausted.
-    [[nodiscard]] static constexpr std::expected<snowflake, id_errc> max_at(
-        sys_milliseconds t) noexcept
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> max_at(sys_milliseconds t) noexcept
         requires(sorts_by_time)
     {
         return compose(t, detail::ones(node_bits), detail::ones(sequence_bits));
@@ -245,9 +243,9 @@ constexpr std::uint64_t place_role(field_role role, std::uint64_t value) noexcep
 }  // namespace detail
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_value(
+constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_value(
     std::uint64_t value) noexcept {
-    if ((value & ~max_value) != 0) return std::unexpected(parse_error{parse_errc::out_of_range, 0});
+    if ((value & ~max_value) != 0) return unexpected(parse_error{parse_errc::out_of_range, 0});
     return snowflake(value);
 }
 
@@ -258,7 +256,7 @@ consteval snowflake<Layout> snowflake<Layout>::constant(std::uint64_t value) {
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
+constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
     std::string_view text) noexcept {
     if (text.empty() || text.size() > max_text_size) {
         return detail::wrong_length(text.size(), max_text_size);
@@ -267,35 +265,35 @@ constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse
     bool overflow = false;
     for (std::size_t i = 0; i < text.size(); ++i) {
         if (text[i] < '0' || text[i] > '9') {
-            return std::unexpected(parse_error{parse_errc::invalid_character, i});
+            return unexpected(parse_error{parse_errc::invalid_character, i});
         }
         const auto digit = static_cast<std::uint64_t>(text[i] - '0');
         overflow = overflow || value > (~std::uint64_t{0} - digit) / 10;
         value = value * 10 + digit;
     }
     if (text.size() > 1 && text.front() == '0') {
-        return std::unexpected(parse_error{parse_errc::not_canonical, 0});
+        return unexpected(parse_error{parse_errc::not_canonical, 0});
     }
-    if (overflow) return std::unexpected(parse_error{parse_errc::out_of_range, 0});
+    if (overflow) return unexpected(parse_error{parse_errc::out_of_range, 0});
     return from_value(value);
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes(
+constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes(
     std::span<const std::byte, 8> bytes) noexcept {
     return from_value(detail::load<std::uint64_t, std::endian::big>(bytes.data()));
 }
 
 template <snowflake_layout Layout>
-constexpr std::expected<snowflake<Layout>, id_errc> snowflake<Layout>::compose(
+constexpr expected<snowflake<Layout>, id_errc> snowflake<Layout>::compose(
     sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept {
     constexpr sys_milliseconds epoch = Layout::epoch;
-    if (t < epoch) return std::unexpected(id_errc::before_epoch);
+    if (t < epoch) return unexpected(id_errc::before_epoch);
     const auto units = static_cast<std::uint64_t>((t - epoch).count()) /
                        static_cast<std::uint64_t>(detail::unit_ms<Layout>);
-    if (units > detail::ones(timestamp_bits)) return std::unexpected(id_errc::time_exhausted);
-    if (node > detail::ones(node_bits)) return std::unexpected(id_errc::node_too_large);
-    if (sequence > detail::ones(sequence_bits)) return std::unexpected(id_errc::sequence_too_large);
+    if (units > detail::ones(timestamp_bits)) return unexpected(id_errc::time_exhausted);
+    if (node > detail::ones(node_bits)) return unexpected(id_errc::node_too_large);
+    if (sequence > detail::ones(sequence_bits)) return unexpected(id_errc::sequence_too_large);
 
     return snowflake(detail::place_role<Layout>(field_role::timestamp, units) |
                      detail::place_role<Layout>(field_role::node, node) |
@@ -341,7 +339,7 @@ constexpr char* snowflake<Layout>::to_chars(std::span<char, max_text_size> out) 
     return out.data() + size;
 }
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id
 
 template <class Layout>
 struct std::hash<coterie::id::snowflake<Layout>> {

@@ -6,7 +6,7 @@
 // restart. A child of fork() makes no ids until it has a worker id of its own.
 //
 //   id::snowflake_generator<id::layouts::discord> ids(id::static_lease(3));
-//   auto order = ids.next();           // std::expected<id::snowflake<...>, id::id_error>; may wait
+//   auto order = ids.next();           // expected<id::snowflake<...>, id::id_error>; may wait
 //   auto soon  = ids.try_next();       // never waits; the error says how long it would take
 //   auto block = ids.reserve(64);      // up to 64 ids for one thread
 //
@@ -21,7 +21,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <optional>
 #include <span>
@@ -31,6 +30,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/sleeper.hpp>
@@ -43,7 +43,7 @@
 #include <coterie/id/lease.hpp>
 #include <coterie/id/snowflake.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The first sequence number of a new unit of time.
 enum class sequence_start : std::uint8_t {
@@ -176,37 +176,37 @@ public:
     snowflake_generator& operator=(const snowflake_generator&) = delete;
 
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
-    [[nodiscard]] std::expected<id_type, id_error> next() {
+    [[nodiscard]] expected<id_type, id_error> next() {
         if (std::uint64_t number = 0; claim_soon(number)) [[likely]]
             return assemble(number);
         const auto claimed = claim_waiting(1);
         if (!claimed.has_value()) [[unlikely]]
-            return std::unexpected(claimed.error());
+            return unexpected(claimed.error());
         return assemble(claimed->first);
     }
 
     /// Returns the next id, and never waits for the clock. The error says how long a wait would take. With a mark,
     /// some calls write it, and take as long as that does.
-    [[nodiscard]] std::expected<id_type, id_error> try_next() {
+    [[nodiscard]] expected<id_type, id_error> try_next() {
         if (std::uint64_t number = 0; claim_soon(number)) [[likely]]
             return assemble(number);
         const auto claimed = claim(1);
         if (!claimed.has_value()) [[unlikely]]
-            return std::unexpected(claimed.error());
+            return unexpected(claimed.error());
         return assemble(claimed->first);
     }
 
     /// Fills all of `out`. It may wait as next does, for each unit of time that it needs.
     /// After an error do not use the contents of `out`.
-    [[nodiscard]] std::expected<void, id_error> next_n(std::span<id_type> out);
+    [[nodiscard]] expected<void, id_error> next_n(std::span<id_type> out);
 
     /// Returns up to `n` ids in a row, of one unit of time. The block has at least one id, and fewer than `n` if the
     /// unit has no more. It may wait as next does. Requires: n > 0.
-    [[nodiscard]] std::expected<block_type, id_error> reserve(std::size_t n) {
+    [[nodiscard]] expected<block_type, id_error> reserve(std::size_t n) {
         COTERIE_ASSERT(n > 0);
         const auto claimed = claim_waiting(n);
         if (!claimed.has_value()) [[unlikely]]
-            return std::unexpected(claimed.error());
+            return unexpected(claimed.error());
         return block_type(assemble(claimed->first), claimed->size, home_, adoption_);
     }
 
@@ -220,14 +220,14 @@ public:
     /// A generator remembers the leases of 8 worker ids. If it had more, a child cannot adopt any other worker id:
     /// make a new generator.
     /// Thread safety: none; call it while no other thread uses the generator.
-    std::expected<void, id_error> adopt(Lease lease)
+    expected<void, id_error> adopt(Lease lease)
         requires(!std::is_reference_v<Lease>)
     {
         lease_ = std::move(lease);
         return adopt();
     }
     /// \copydoc adopt(Lease)
-    std::expected<void, id_error> adopt(Lease lease, Mark mark)
+    expected<void, id_error> adopt(Lease lease, Mark mark)
         requires(!std::is_reference_v<Lease> && !std::is_reference_v<Mark>)
     {
         mark_ = std::move(mark);
@@ -236,9 +236,9 @@ public:
 
     /// Takes the new lease of a shared lease, after a call such as renewable_lease::replace. It does not notice a
     /// lease that was put there before a fork and not adopted.
-    std::expected<void, id_error> adopt();
+    expected<void, id_error> adopt();
     /// \copydoc adopt()
-    std::expected<void, id_error> adopt(Mark mark)
+    expected<void, id_error> adopt(Mark mark)
         requires(std::is_reference_v<Lease> && !std::is_reference_v<Mark>)
     {
         mark_ = std::move(mark);
@@ -365,9 +365,9 @@ private:
     }
 
     /// Claims up to `n` numbers of one unit, without waiting.
-    std::expected<claimed_run, id_error> claim(std::size_t n);
+    expected<claimed_run, id_error> claim(std::size_t n);
 
-    std::expected<claimed_run, id_error> claim_waiting(std::size_t n) {
+    expected<claimed_run, id_error> claim_waiting(std::size_t n) {
         auto claimed = claim(n);
         if (claimed.has_value()) [[likely]]
             return claimed;
@@ -377,8 +377,8 @@ private:
 
     /// Whether ids may be made in a unit of time, by the lease and by the mark. The lease has to last until the
     /// unit's end, which is after the clock wherever that is: in the unit, or behind it.
-    std::expected<void, id_error> open(std::uint64_t unit);
-    std::expected<void, id_error> cover(std::uint64_t unit);
+    expected<void, id_error> open(std::uint64_t unit);
+    expected<void, id_error> cover(std::uint64_t unit);
 
     std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
     // The unit that this generator has checked its lease and mark for. Another one may have begun a later unit.
@@ -441,11 +441,11 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::snowflake_gen
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
+expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     const auto refuse = [this](id_errc code) {
         unusable_ = code;
-        return std::unexpected(id_error{code});
+        return unexpected(id_error{code});
     };
     ++adoption_;
     // A child is known by a page that is wiped, and by its number where its parent had no page.
@@ -490,12 +490,11 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<
-    typename snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claimed_run,
-    id_error>
+expected<typename snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claimed_run,
+         id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::size_t n) {
     const auto fail = [](id_errc code, std::chrono::nanoseconds retry_after = {}) {
-        return std::unexpected(id_error{code, retry_after});
+        return unexpected(id_error{code, retry_after});
     };
     if (!is_usable()) [[unlikely]]
         return fail(unusable_);
@@ -536,8 +535,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
             if (settled) {
                 if (from == 0 && is_before_epoch) return fail(id_errc::before_epoch, early);
                 if (unit != last && early > allowed_.new_unit) {
-                    return std::unexpected(
-                        detail::used_up(options_.clock, allowed_, behind, early));
+                    return unexpected(detail::used_up(options_.clock, allowed_, behind, early));
                 }
                 if (behind > allowed_.same_unit) {
                     return fail(id_errc::clock_regressed, behind - allowed_.same_unit);
@@ -549,7 +547,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         if (is_new || is_ahead) {
             const auto opened = open(unit);
             if (!opened.has_value()) [[unlikely]]
-                return std::unexpected(opened.error());
+                return unexpected(opened.error());
         }
 
         const std::uint64_t rest_of_unit = sequence_mask - (first & sequence_mask) + 1;
@@ -567,15 +565,15 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(std::uint64_t unit) {
+expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(
+    std::uint64_t unit) {
     const worker_lease lease = lease_.current();
-    if (!is_same(lease, *adopted_)) return std::unexpected(id_error{id_errc::lease_expired});
+    if (!is_same(lease, *adopted_)) return unexpected(id_error{id_errc::lease_expired});
     if (lease.expires != wall_time::max()) {
         const wall_time end(
             detail::saturated(static_cast<std::uint64_t>(begin_of(unit + 1)), 1'000'000));
         if (end > lease.expires || lease.expires - end < options_.lease_margin) {
-            return std::unexpected(id_error{id_errc::lease_expired});
+            return unexpected(id_error{id_errc::lease_expired});
         }
     }
     if constexpr (!std::is_same_v<std::remove_cvref_t<Mark>, no_mark>) return cover(unit);
@@ -585,8 +583,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::open(std::uin
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(std::uint64_t unit) {
+expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(
+    std::uint64_t unit) {
     // Far from the end of what is covered: nothing to do. In its second half somebody moves the mark,
     // and the others go on meanwhile, as long as they are covered.
     const std::uint64_t ahead = mark_ahead_units();
@@ -597,7 +595,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(std::ui
     if (lasts()) return {};
     if (!marking_.try_acquire()) {
         if (unit < marked_.load(std::memory_order_acquire)) return {};
-        return std::unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
+        return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
     }
     bool is_covered = lasts();
     if (!is_covered) {
@@ -608,18 +606,18 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::cover(std::ui
         is_covered = unit < marked_.load(std::memory_order_relaxed);
     }
     marking_.release();
-    if (!is_covered) return std::unexpected(id_error{id_errc::mark_failed});
+    if (!is_covered) return unexpected(id_error{id_errc::mark_failed});
     return {};
 }
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
-std::expected<void, id_error>
-snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(std::span<id_type> out) {
+expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(
+    std::span<id_type> out) {
     while (!out.empty()) {
         auto block = reserve(out.size());
-        if (!block.has_value()) return std::unexpected(block.error());
+        if (!block.has_value()) return unexpected(block.error());
         const std::size_t size = block->size();
         for (std::size_t i = 0; i < size; ++i) out[i] = *block->next();
         out = out.subspan(size);
@@ -627,4 +625,4 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::next_n(std::s
     return {};
 }
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

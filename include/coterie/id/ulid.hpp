@@ -17,13 +17,13 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/detail/crockford.hpp>
@@ -31,7 +31,7 @@
 #include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/error.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// A 128-bit id that sorts by its time. A regular type; the default is all zero bits.
 class ulid {
@@ -45,11 +45,11 @@ public:
     ///
     /// Errors: wrong_length; invalid_character (I, L, O and U among them); out_of_range for what needs
     /// more than 128 bits ("8ZZZ..."). Never reads past `text`. Complexity: constant.
-    [[nodiscard]] static constexpr std::expected<ulid, parse_error> parse(
+    [[nodiscard]] static constexpr expected<ulid, parse_error> parse(
         std::string_view text) noexcept;
 
     /// Reads as `parse` does, and also takes I and L for 1, and O for 0, for text that people type.
-    [[nodiscard]] static constexpr std::expected<ulid, parse_error> parse_lenient(
+    [[nodiscard]] static constexpr expected<ulid, parse_error> parse_lenient(
         std::string_view text) noexcept;
 
     /// Makes a ULID of its 16 bytes, big-endian. Any 16 bytes are a ULID.
@@ -59,16 +59,16 @@ public:
     [[nodiscard]] static constexpr ulid from_words(std::uint64_t high, std::uint64_t low) noexcept;
 
     /// Makes the id of a time and 80 random bits. Errors: before_epoch, time_exhausted (48 bits).
-    [[nodiscard]] static constexpr std::expected<ulid, id_errc> compose(
+    [[nodiscard]] static constexpr expected<ulid, id_errc> compose(
         sys_milliseconds t, std::span<const std::byte, 10> random) noexcept;
 
     /// Returns the smallest id of a millisecond: the begin of a search by time.
     /// Errors: before_epoch, time_exhausted.
-    [[nodiscard]] static constexpr std::expected<ulid, id_errc> min_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<ulid, id_errc> min_at(sys_milliseconds t) noexcept;
 
     /// Returns the largest id of a millisecond: the end of a search by time, included.
     /// Errors: before_epoch, time_exhausted.
-    [[nodiscard]] static constexpr std::expected<ulid, id_errc> max_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<ulid, id_errc> max_at(sys_milliseconds t) noexcept;
 
     /// Returns the time when the id was made, by the clock of its maker. (Calendar functions of <chrono> end in the
     /// year 32767.)
@@ -79,7 +79,7 @@ public:
 
     /// Returns the next id of the same millisecond: the random bits plus one. It never changes the time.
     /// Errors: no_successor, if the random bits are all ones.
-    [[nodiscard]] constexpr std::expected<ulid, id_errc> successor() const noexcept;
+    [[nodiscard]] constexpr expected<ulid, id_errc> successor() const noexcept;
 
     /// Returns the 16 bytes, big-endian. They sort as the ids do.
     [[nodiscard]] constexpr std::array<std::byte, 16> bytes() const noexcept {
@@ -124,8 +124,7 @@ struct ulid_text {
     static constexpr auto write = write_ulid_text;
     static constexpr auto read = read_ulid_text;
 
-    static constexpr std::expected<bits128, parse_error> decode_lenient(
-        std::string_view text) noexcept {
+    static constexpr expected<bits128, parse_error> decode_lenient(std::string_view text) noexcept {
         if (text.size() != size) return wrong_length(text.size(), size);
         return crockford_decode<crockford_aliases::i_l_o>(text);
     }
@@ -133,11 +132,11 @@ struct ulid_text {
 
 }  // namespace detail
 
-constexpr std::expected<ulid, parse_error> ulid::parse(std::string_view text) noexcept {
+constexpr expected<ulid, parse_error> ulid::parse(std::string_view text) noexcept {
     return detail::parse_id<ulid, detail::ulid_text>(text);
 }
 
-constexpr std::expected<ulid, parse_error> ulid::parse_lenient(std::string_view text) noexcept {
+constexpr expected<ulid, parse_error> ulid::parse_lenient(std::string_view text) noexcept {
     return detail::id_of<ulid>(detail::ulid_text::decode_lenient(text));
 }
 
@@ -149,22 +148,22 @@ constexpr ulid ulid::from_words(std::uint64_t high, std::uint64_t low) noexcept 
     return ulid({high, low});
 }
 
-constexpr std::expected<ulid, id_errc> ulid::min_at(sys_milliseconds t) noexcept {
+constexpr expected<ulid, id_errc> ulid::min_at(sys_milliseconds t) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16, 0);
 }
 
-constexpr std::expected<ulid, id_errc> ulid::max_at(sys_milliseconds t) noexcept {
+constexpr expected<ulid, id_errc> ulid::max_at(sys_milliseconds t) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16 | 0xFFFF, ~std::uint64_t{0});
 }
 
-constexpr std::expected<ulid, id_errc> ulid::compose(
-    sys_milliseconds t, std::span<const std::byte, 10> random) noexcept {
+constexpr expected<ulid, id_errc> ulid::compose(sys_milliseconds t,
+                                                std::span<const std::byte, 10> random) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16 | detail::load<std::uint16_t, std::endian::big>(random.data()),
                       detail::load<std::uint64_t, std::endian::big>(random.data() + 2));
 }
@@ -180,10 +179,10 @@ constexpr std::array<std::byte, 10> ulid::random() const noexcept {
     return out;
 }
 
-constexpr std::expected<ulid, id_errc> ulid::successor() const noexcept {
+constexpr expected<ulid, id_errc> ulid::successor() const noexcept {
     const std::uint64_t low = bits_.low + 1;
     const std::uint64_t high = bits_.high + (low == 0 ? 1 : 0);
-    if (high >> 16 != bits_.high >> 16) return std::unexpected(id_errc::no_successor);
+    if (high >> 16 != bits_.high >> 16) return unexpected(id_errc::no_successor);
     return from_words(high, low);
 }
 
@@ -193,7 +192,7 @@ constexpr char* ulid::to_chars(std::span<char, max_text_size> out) const noexcep
 
 constexpr std::string ulid::to_string() const { return coterie::to_string(*this); }
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id
 
 template <>
 struct std::hash<coterie::id::ulid> {

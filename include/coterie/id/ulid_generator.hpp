@@ -5,18 +5,18 @@
 // holds within a millisecond, when the clock steps back, and in a child process.
 //
 //   id::ulid_generator ids;                                  // one for each thread
-//   std::expected<id::ulid, id::id_error> order = ids.next();
+//   expected<id::ulid, id::id_error> order = ids.next();
 //
 // Within a millisecond the random part is counted up by a random step, or by one (monotonic_options.hpp).
 // clock_policy.hpp says what happens when the clock steps back. For one id, id::generate_ulid() in generate.hpp is
 // simpler.
 
 #include <cstdint>
-#include <expected>
 #include <span>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/clock_policy.hpp>
@@ -24,7 +24,7 @@
 #include <coterie/id/monotonic_options.hpp>
 #include <coterie/id/ulid.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The options of a generator of ULIDs.
 using ulid_options = monotonic_options;
@@ -46,16 +46,16 @@ public:
                   std::forward<Sleeper>(sleeper)) {}
 
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
-    [[nodiscard]] std::expected<ulid, id_error> next() { return engine_.template next<shape>(); }
+    [[nodiscard]] expected<ulid, id_error> next() { return engine_.template next<shape>(); }
 
     /// Returns the next id, and never waits. The error says how long a wait would take.
-    [[nodiscard]] std::expected<ulid, id_error> try_next() noexcept {
+    [[nodiscard]] expected<ulid, id_error> try_next() noexcept {
         return engine_.template try_next<shape>();
     }
 
     /// Fills all of `out`, in growing order, with one clock read for each millisecond. After an error do not use its
     /// contents.
-    [[nodiscard]] std::expected<void, id_error> next_n(std::span<ulid> out) {
+    [[nodiscard]] expected<void, id_error> next_n(std::span<ulid> out) {
         return engine_.template next_n<shape>(out);
     }
 
@@ -74,4 +74,4 @@ private:
     detail::monotonic_engine<Clock, Entropy, Sleeper> engine_;
 };
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -18,7 +18,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <ratio>
 #include <span>
@@ -26,6 +25,7 @@
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/detail/hex.hpp>
@@ -34,7 +34,7 @@
 #include <coterie/id/error.hpp>
 #include <coterie/id/ulid.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The family of a UUID: the top bits of its ninth byte.
 /// Source: RFC 9562, section 4.1.
@@ -67,11 +67,11 @@ public:
     ///
     /// Errors: wrong_length; invalid_character (a missing or misplaced hyphen among them). Any version
     /// and variant is taken. Never reads past `text`. Complexity: constant.
-    [[nodiscard]] static constexpr std::expected<uuid, parse_error> parse(
+    [[nodiscard]] static constexpr expected<uuid, parse_error> parse(
         std::string_view text) noexcept;
 
     /// Reads as `parse` does, and also text in braces, after "urn:uuid:", or without any hyphens.
-    [[nodiscard]] static constexpr std::expected<uuid, parse_error> parse_lenient(
+    [[nodiscard]] static constexpr expected<uuid, parse_error> parse_lenient(
         std::string_view text) noexcept;
 
     /// Makes a UUID of its 16 bytes, big-endian. Any 16 bytes are a UUID of some kind.
@@ -88,16 +88,16 @@ public:
     [[nodiscard]] static constexpr uuid compose_v4(std::span<const std::byte, 16> random) noexcept;
 
     /// Makes a version 7 UUID of a time and 74 of these random bits. Errors: before_epoch, time_exhausted (48 bits).
-    [[nodiscard]] static constexpr std::expected<uuid, id_errc> compose_v7(
+    [[nodiscard]] static constexpr expected<uuid, id_errc> compose_v7(
         sys_milliseconds t, std::span<const std::byte, 10> random) noexcept;
 
     /// Returns the smallest version 7 UUID of a millisecond: the begin of a search by time.
     /// Errors: before_epoch, time_exhausted.
-    [[nodiscard]] static constexpr std::expected<uuid, id_errc> min_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<uuid, id_errc> min_at(sys_milliseconds t) noexcept;
 
     /// Returns the largest version 7 UUID of a millisecond: the end of a search by time, included.
     /// Errors: before_epoch, time_exhausted.
-    [[nodiscard]] static constexpr std::expected<uuid, id_errc> max_at(sys_milliseconds t) noexcept;
+    [[nodiscard]] static constexpr expected<uuid, id_errc> max_at(sys_milliseconds t) noexcept;
 
     /// Returns the family of the UUID.
     [[nodiscard]] constexpr uuid_variant variant() const noexcept;
@@ -113,7 +113,7 @@ public:
 
     /// Returns the next version 7 UUID of the same millisecond: the 74 random bits plus one.
     /// Errors: not_time_ordered if it is no version 7; no_successor if the random bits are all ones.
-    [[nodiscard]] constexpr std::expected<uuid, id_errc> successor() const noexcept;
+    [[nodiscard]] constexpr expected<uuid, id_errc> successor() const noexcept;
 
     /// Returns the ULID with the same 128 bits. The ULID of a version 7 UUID has the same time.
     [[nodiscard]] constexpr ulid to_ulid() const noexcept {
@@ -144,8 +144,8 @@ private:
     explicit constexpr uuid(const detail::bits128& bits) noexcept : bits_(bits) {}
 
     // A v7 of a millisecond and the bits around version and variant, which are overwritten.
-    static constexpr std::expected<uuid, id_errc> v7_from(sys_milliseconds t, std::uint64_t rand_a,
-                                                          std::uint64_t rand_b) noexcept;
+    static constexpr expected<uuid, id_errc> v7_from(sys_milliseconds t, std::uint64_t rand_a,
+                                                     std::uint64_t rand_b) noexcept;
 
     detail::bits128 bits_;
 };
@@ -181,15 +181,13 @@ struct uuid_text {
     static constexpr auto write = write_uuid_text;
     static constexpr auto read = read_uuid_text;
 
-    static constexpr std::expected<bits128, parse_error> decode(std::string_view text) noexcept {
+    static constexpr expected<bits128, parse_error> decode(std::string_view text) noexcept {
         return uuid_decode(text, true, 0);
     }
-    static constexpr std::expected<bits128, parse_error> decode_lenient(
-        std::string_view text) noexcept;
+    static constexpr expected<bits128, parse_error> decode_lenient(std::string_view text) noexcept;
 };
 
-constexpr std::expected<bits128, parse_error> uuid_text::decode_lenient(
-    std::string_view text) noexcept {
+constexpr expected<bits128, parse_error> uuid_text::decode_lenient(std::string_view text) noexcept {
     const std::size_t brace = text.starts_with('{') ? 1 : 0;
     const std::size_t prefix = has_urn_prefix(text) ? 9 : brace;
     const std::size_t digits =
@@ -202,18 +200,18 @@ constexpr std::expected<bits128, parse_error> uuid_text::decode_lenient(
     }
     const auto bits = uuid_decode(text.substr(prefix, end - prefix), hyphens, prefix);
     if (bits.has_value() && brace != 0 && text[end] != '}') {
-        return std::unexpected(parse_error{parse_errc::invalid_character, end});
+        return unexpected(parse_error{parse_errc::invalid_character, end});
     }
     return bits;
 }
 
 }  // namespace detail
 
-constexpr std::expected<uuid, parse_error> uuid::parse(std::string_view text) noexcept {
+constexpr expected<uuid, parse_error> uuid::parse(std::string_view text) noexcept {
     return detail::parse_id<uuid, detail::uuid_text>(text);
 }
 
-constexpr std::expected<uuid, parse_error> uuid::parse_lenient(std::string_view text) noexcept {
+constexpr expected<uuid, parse_error> uuid::parse_lenient(std::string_view text) noexcept {
     return detail::id_of<uuid>(detail::uuid_text::decode_lenient(text));
 }
 
@@ -233,25 +231,25 @@ constexpr uuid uuid::compose_v4(std::span<const std::byte, 16> random) noexcept 
                       (bits.low & ~variant_bits) | rfc_variant);
 }
 
-constexpr std::expected<uuid, id_errc> uuid::v7_from(sys_milliseconds t, std::uint64_t rand_a,
-                                                     std::uint64_t rand_b) noexcept {
+constexpr expected<uuid, id_errc> uuid::v7_from(sys_milliseconds t, std::uint64_t rand_a,
+                                                std::uint64_t rand_b) noexcept {
     const auto unix_ms = detail::unix_ms48(t);
-    if (!unix_ms.has_value()) return std::unexpected(unix_ms.error());
+    if (!unix_ms.has_value()) return unexpected(unix_ms.error());
     return from_words(*unix_ms << 16 | 0x7000 | (rand_a & 0xFFF),
                       (rand_b & ~variant_bits) | rfc_variant);
 }
 
-constexpr std::expected<uuid, id_errc> uuid::compose_v7(
-    sys_milliseconds t, std::span<const std::byte, 10> random) noexcept {
+constexpr expected<uuid, id_errc> uuid::compose_v7(sys_milliseconds t,
+                                                   std::span<const std::byte, 10> random) noexcept {
     return v7_from(t, detail::load<std::uint16_t, std::endian::big>(random.data()),
                    detail::load<std::uint64_t, std::endian::big>(random.data() + 2));
 }
 
-constexpr std::expected<uuid, id_errc> uuid::min_at(sys_milliseconds t) noexcept {
+constexpr expected<uuid, id_errc> uuid::min_at(sys_milliseconds t) noexcept {
     return v7_from(t, 0, 0);
 }
 
-constexpr std::expected<uuid, id_errc> uuid::max_at(sys_milliseconds t) noexcept {
+constexpr expected<uuid, id_errc> uuid::max_at(sys_milliseconds t) noexcept {
     return v7_from(t, ~std::uint64_t{0}, ~std::uint64_t{0});
 }
 
@@ -281,13 +279,13 @@ constexpr std::optional<sys_milliseconds> uuid::timestamp() const noexcept {
         gregorian + ticks_100ns(static_cast<std::int64_t>(ticks)));
 }
 
-constexpr std::expected<uuid, id_errc> uuid::successor() const noexcept {
+constexpr expected<uuid, id_errc> uuid::successor() const noexcept {
     if (variant() != uuid_variant::rfc9562 || version() != 7) {
-        return std::unexpected(id_errc::not_time_ordered);
+        return unexpected(id_errc::not_time_ordered);
     }
     if ((~bits_.low & ~variant_bits) != 0) return from_words(bits_.high, bits_.low + 1);
     if ((~bits_.high & 0xFFF) != 0) return from_words(bits_.high + 1, rfc_variant);
-    return std::unexpected(id_errc::no_successor);
+    return unexpected(id_errc::no_successor);
 }
 
 constexpr char* uuid::to_chars(std::span<char, max_text_size> out) const noexcept {
@@ -296,7 +294,7 @@ constexpr char* uuid::to_chars(std::span<char, max_text_size> out) const noexcep
 
 constexpr std::string uuid::to_string() const { return coterie::to_string(*this); }
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id
 
 template <>
 struct std::hash<coterie::id::uuid> {

@@ -17,7 +17,7 @@
 #include <coterie/id/detail/sha1.hpp>
 #include <coterie/id/uuid.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The namespace of fully qualified domain names.
 inline constexpr uuid uuid_namespace_dns = "6ba7b810-9dad-11d1-80b4-00c04fd430c8"_uuid;
@@ -66,4 +66,4 @@ constexpr uuid uuid_v5(const uuid& name_space, std::span<const std::byte> name) 
     return detail::hash_name(name_space, name);
 }
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -12,16 +12,16 @@
 //                                         62 bits are fresh, and counted up where even that is equal
 //
 //   id::uuid_v7_generator ids;                               // one for each thread
-//   std::expected<id::uuid, id::id_error> order = ids.next();
+//   expected<id::uuid, id::id_error> order = ids.next();
 
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/clock_policy.hpp>
@@ -29,7 +29,7 @@
 #include <coterie/id/monotonic_options.hpp>
 #include <coterie/id/uuid.hpp>
 
-namespace coterie::inline v0::id {
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// The method that orders the ids of one millisecond (RFC 9562, section 6.2).
 enum class uuid_v7_method : std::uint8_t {
@@ -73,18 +73,18 @@ public:
     }
 
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
-    [[nodiscard]] std::expected<uuid, id_error> next() {
+    [[nodiscard]] expected<uuid, id_error> next() {
         return by_method([this]<class Shape>() { return engine_.template next<Shape>(); });
     }
 
     /// Returns the next id, and never waits. The error says how long a wait would take.
-    [[nodiscard]] std::expected<uuid, id_error> try_next() noexcept {
+    [[nodiscard]] expected<uuid, id_error> try_next() noexcept {
         return by_method([this]<class Shape>() { return engine_.template try_next<Shape>(); });
     }
 
     /// Fills all of `out`, in growing order, with one clock read for each unit of time. After an error do not use its
     /// contents.
-    [[nodiscard]] std::expected<void, id_error> next_n(std::span<uuid> out) {
+    [[nodiscard]] expected<void, id_error> next_n(std::span<uuid> out) {
         return by_method(
             [this, out]<class Shape>() { return engine_.template next_n<Shape>(out); });
     }
@@ -128,4 +128,4 @@ private:
     uuid_v7_method method_;
 };
 
-}  // namespace coterie::inline v0::id
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id

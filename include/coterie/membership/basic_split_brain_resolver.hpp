@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -18,6 +17,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/paxos.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -33,7 +33,7 @@
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// SWIM with a split-brain strategy: at most one side of a partition stays active.
 ///
@@ -81,15 +81,15 @@ public:
 
     /// See `swim`.
     void join(const std::string& peer, steady_time now, output& out);
-    std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
-    std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
+    expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
     void run_on(const host_traits& host) { swim_.run_on(host); }
     static constexpr bool gossips_addresses = true;
 
     /// See `protocol` and `peer_protocol`.
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void met(const std::string& peer, steady_time now, output& out);
@@ -184,4 +184,4 @@ private:
     bool may_remove_ = false;  // `waiting_` has called for a decision
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

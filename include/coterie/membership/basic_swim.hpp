@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -32,7 +32,7 @@
 #include <coterie/membership/swim_mistake.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// A link between two members that carries no messages.
 struct broken_link {
@@ -80,19 +80,19 @@ public:
     }
     /// Removes the present process of a member on all nodes, for good. Each node gets the event `removed`, and so does
     /// that process if it still runs. A new process of that name joins like any other. Errors: unknown_member.
-    std::expected<void, error> remove(std::string_view name, steady_time now, output& out);
+    expected<void, error> remove(std::string_view name, steady_time now, output& out);
     /// Changes the metadata of this node, which all members see. Errors: too_large.
-    std::expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
+    expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);
     /// Sends a payload to all members. Nearly all get it, and each at most once. Members that join later do not get it.
     /// Errors: too_large; busy, if 64 others wait to be sent for the first time.
-    std::expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
+    expected<void, error> broadcast(std::string_view payload, steady_time now, output& out);
 
     /// Adds the host's `boot` to that of the identity, and keeps messages within the host's limits.
     void run_on(const host_traits& host);
     /// See `protocol`.
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     /// The host gets the addresses of all members in `out.addresses`, and need not look them up.
@@ -290,4 +290,4 @@ private:
     std::array<row_id, most_helpers> chosen_{};
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -16,7 +16,7 @@
 
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The stage of a member on its way through the cluster. It only moves forward.
 enum class member_status : std::uint8_t {
@@ -124,4 +124,4 @@ struct cluster_view {
     }
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -17,7 +17,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// A type that decides from heartbeats whether one node has failed.
 ///
@@ -36,4 +36,4 @@ concept failure_detector =
         { const_detector.suspect_at() } -> std::same_as<std::optional<steady_time>>;
     };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -14,7 +14,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// A failure detector with a fixed time-out. A regular type; see `failure_detector` for its functions.
 class heartbeat_detector {
@@ -49,4 +49,4 @@ private:
     steady_time suspect_at_ = steady_time::max();
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

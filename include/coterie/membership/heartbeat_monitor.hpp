@@ -31,7 +31,7 @@
 #include <coterie/membership/pause_detector.hpp>
 #include <coterie/membership/phi_accrual.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// A change of a node's state: it is suspected now, or trusted again.
 template <class Node>
@@ -250,4 +250,4 @@ const Detector* heartbeat_monitor<Node, Detector>::find(const Node& node) const 
     return r ? &nodes_[*r].detector : nullptr;
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

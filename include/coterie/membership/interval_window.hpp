@@ -14,7 +14,7 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/unfused.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The latest intervals, up to a fixed number. A value; it takes 8 bytes for each interval that it can hold.
 class interval_window {
@@ -95,4 +95,4 @@ inline double interval_window::deviation() const noexcept {
            static_cast<double>(n);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -11,7 +11,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The trouble that a node has itself, as a score. It goes from 0 to `levels - 1`. A value; thread safety: none.
 class local_health {
@@ -39,4 +39,4 @@ private:
     int score_ = 0;
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

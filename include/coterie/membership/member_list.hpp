@@ -28,7 +28,7 @@
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_message.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 namespace detail {
 
@@ -359,4 +359,4 @@ private:
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The state that a node believes another one to be in. Of one incarnation, a later enumerator overrides an earlier
 /// one.
@@ -31,4 +31,4 @@ enum class member_state : std::uint8_t {
 /// Returns whether a member of this state takes part: it is probed, and gets news.
 [[nodiscard]] constexpr bool is_up(member_state s) noexcept { return s <= member_state::suspect; }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -18,7 +18,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// How often a process ticks, and how many missing ticks make a pause.
 struct pause_detector_options {
@@ -94,4 +94,4 @@ constexpr bool pause_detector::tick(steady_time now) noexcept {
     return false;
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -23,7 +23,7 @@
 #include <coterie/core/detail/elementary.hpp>
 #include <coterie/core/detail/unfused.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The position and the width of a distribution of intervals. `location + x * scale` is the interval that the
 /// distribution calls x.
@@ -220,4 +220,4 @@ constexpr std::int64_t elapsed_at(double x, const location_scale& where) noexcep
     return detail::least(low, high, reaches);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -22,7 +22,7 @@
 #include <coterie/membership/interval_window.hpp>
 #include <coterie/membership/phi.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The threshold and the window of a phi accrual detector, and the first expected interval.
 struct phi_accrual_options {
@@ -158,4 +158,4 @@ double phi_accrual<Distribution>::phi(steady_time now) const noexcept {
     return Distribution::phi(detail::score(now < last_ ? 0 : static_cast<double>(elapsed), where_));
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -13,7 +13,7 @@
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/membership/swim_event.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// What a resolver tells its application.
 enum class resolver_event_kind : std::uint8_t {
@@ -102,4 +102,4 @@ struct resolver_status {
     friend bool operator==(const resolver_status&, const resolver_status&) = default;
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -11,7 +11,7 @@
 #include <coterie/membership/stable_after.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The size of a new cluster, the roles of this node, and the times of a `split_brain_resolver`.
 struct resolver_options {
@@ -39,4 +39,4 @@ struct resolver_options {
     }
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

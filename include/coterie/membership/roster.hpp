@@ -13,7 +13,7 @@
 
 #include <coterie/core/fields.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// A process that the cluster has admitted. A restarted node is another process, and must be admitted again.
 struct roster_member {
@@ -51,4 +51,4 @@ struct roster {
     friend bool operator==(const roster&, const roster&) = default;
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

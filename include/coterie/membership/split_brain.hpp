@@ -23,7 +23,7 @@
 
 #include <coterie/membership/cluster_view.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The side of a split cluster that must go.
 enum class decision : std::uint8_t {
@@ -328,4 +328,4 @@ constexpr bool survives(const Strategy& strategy, const cluster_view& view,
     return is_member && !must_go;
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

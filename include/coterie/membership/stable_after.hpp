@@ -23,7 +23,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/membership/cluster_view.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// How long a view must be quiet, and how long it may change. All nodes need the same limits.
 struct stability_limits {
@@ -109,4 +109,4 @@ private:
     steady_time last_change_;
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -30,9 +30,9 @@
 #include <coterie/membership/impl/suspicion.hpp>      // IWYU pragma: export
 #include <coterie/membership/impl/updates.hpp>        // IWYU pragma: export
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The protocol that tells each node which other nodes are in the cluster. See basic_swim for its functions.
 using swim = basic_swim<>;
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -8,7 +8,7 @@
 
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// What has happened to a member, or in the cluster.
 enum class swim_event_kind : std::uint8_t {
@@ -116,4 +116,4 @@ struct swim_status {
     friend bool operator==(const swim_status&, const swim_status&) = default;
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -10,17 +10,17 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/detail/message_body.hpp>
 #include <coterie/membership/member_state.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The purpose of a message between members.
 enum class swim_kind : std::uint8_t {
@@ -265,7 +265,7 @@ private:
     bool is_last_ = true;
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -299,7 +299,7 @@ struct coterie::codec<coterie::membership::swim_message> {
         w.varint(m.sequence());
         w.bytes(m.news());
     }
-    static std::expected<swim_message, decode_error> decode(reader& r) {
+    static expected<swim_message, decode_error> decode(reader& r) {
         const auto tag = r.fixed<std::uint8_t>();
         const auto kind = static_cast<membership::swim_kind>(tag >> 1);
         if (kind > membership::swim_kind::state_answer) return r.fail(decode_errc::invalid_value);
@@ -307,12 +307,12 @@ struct coterie::codec<coterie::membership::swim_message> {
         const std::uint64_t sequence = r.varint();
         if (sequence > 0xFFFF'FFFF) return r.fail(decode_errc::out_of_range);
         const auto news = r.bytes();
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         reader inner(news, r.limits());
         while (inner.ok() && inner.remaining() > 0) (void)membership::swim_news::decode(inner);
         if (!inner.ok()) return r.fail(inner.error().code);
         if (news.size() > membership::detail::message_body::room && !r.count_memory(news.size(), 1))
-            return std::unexpected(r.error());
+            return unexpected(r.error());
         return swim_message(kind, process, static_cast<std::uint32_t>(sequence), news,
                             (tag & 1) != 0);
     }

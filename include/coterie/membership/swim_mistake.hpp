@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/deprecated.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // clang-format off
 /// Deprecated: selects nothing.
@@ -27,4 +27,4 @@ struct no_mistakes {
     [[nodiscard]] static constexpr bool has(swim_mistake /*m*/) noexcept { return false; }
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// The order in which a node probes the others.
 enum class probe_order : std::uint8_t {
@@ -147,4 +147,4 @@ struct swim_options {
     }
 };
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -16,7 +16,7 @@
 #include <coterie/core/detail/elementary.hpp>
 #include <coterie/core/detail/unfused.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 /// Returns how often a node sends a piece of news. It is `multiplier` times for each decimal digit of the number of
 /// members.
@@ -62,4 +62,4 @@ namespace coterie::inline v0::membership {
     return std::max<std::chrono::nanoseconds>(least, whole);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -22,7 +22,7 @@
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/token.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// Gives work to nodes of a ring that are not full, and counts it.
 /// It refers to the ring, which must outlive it.
@@ -79,4 +79,4 @@ private:
     std::vector<std::uint64_t> loads_;
 };
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -18,7 +18,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <span>
 #include <utility>
@@ -26,12 +25,13 @@
 
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/unfused.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/placement/detail/next_nodes.hpp>
 #include <coterie/placement/detail/spread.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/token.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// The number of copies and points of a ring. All machines must use the same options.
 struct ring_options {
@@ -60,8 +60,8 @@ struct moved_range;
 class hash_ring {
 public:
     /// Makes a ring. Errors: placement_errc. Complexity: that of sorting the points, and of a walk over them.
-    [[nodiscard]] static std::expected<hash_ring, placement_errc> make(std::vector<node> nodes,
-                                                                       ring_options options = {});
+    [[nodiscard]] static expected<hash_ring, placement_errc> make(std::vector<node> nodes,
+                                                                  ring_options options = {});
 
     /// Returns the nodes, sorted by name.
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
@@ -153,15 +153,15 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline std::expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
-                                                                ring_options options) {
-    if (options.find_bad() != nullptr) return std::unexpected(placement_errc::invalid_option);
+inline expected<hash_ring, placement_errc> hash_ring::make(std::vector<node> nodes,
+                                                           ring_options options) {
+    if (options.find_bad() != nullptr) return unexpected(placement_errc::invalid_option);
     auto sorted = detail::sorted(std::move(nodes));
-    if (!sorted.has_value()) return std::unexpected(sorted.error());
+    if (!sorted.has_value()) return unexpected(sorted.error());
     double count = 0;
     for (const node& n : *sorted) count += coterie::detail::unfused(n.weight * options.points) + 1;
     if (!(count < std::numeric_limits<std::int32_t>::max()))
-        return std::unexpected(placement_errc::too_large);
+        return unexpected(placement_errc::too_large);
     hash_ring ring;
     ring.options_ = options;
     ring.nodes_ = *std::move(sorted);
@@ -224,4 +224,4 @@ inline std::vector<node_index> hash_ring::preference_list(hash_token hash,
     return detail::spread(order, count, where_);
 }
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -13,7 +13,7 @@
 #include <coterie/core/detail/unfused.hpp>
 #include <coterie/placement/token.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// Returns the bucket of a hash, below `buckets`. With one more bucket, a key stays or goes to the new one.
 ///
@@ -40,4 +40,4 @@ template <placement_key Key>
     return jump_hash(key_token(key), buckets);
 }
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -13,16 +13,16 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/placement/detail/md5.hpp>
 #include <coterie/placement/node.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// A memcached server, as the other clients name it.
 struct ketama_server {
@@ -43,8 +43,7 @@ public:
     ///
     /// Errors: no_nodes; invalid_name for an empty host; duplicate_name for the same host and port twice; too_large
     /// for more than 65,536 servers. Complexity: sorts about 160 points for each server.
-    [[nodiscard]] static std::expected<ketama, placement_errc> make(
-        std::vector<ketama_server> servers);
+    [[nodiscard]] static expected<ketama, placement_errc> make(std::vector<ketama_server> servers);
 
     /// Returns the servers, in the order in which they were given.
     [[nodiscard]] const std::vector<ketama_server>& servers() const noexcept { return servers_; }
@@ -98,19 +97,19 @@ inline std::uint32_t ketama_digests(std::uint32_t weight, std::uint64_t total_we
 
 }  // namespace detail
 
-inline std::expected<ketama, placement_errc> ketama::make(std::vector<ketama_server> servers) {
-    if (servers.empty()) return std::unexpected(placement_errc::no_nodes);
-    if (servers.size() > 65'536) return std::unexpected(placement_errc::too_large);
+inline expected<ketama, placement_errc> ketama::make(std::vector<ketama_server> servers) {
+    if (servers.empty()) return unexpected(placement_errc::no_nodes);
+    if (servers.size() > 65'536) return unexpected(placement_errc::too_large);
     std::vector<std::string> labels;
     std::uint64_t total_weight = 0;
     for (const ketama_server& server : servers) {
-        if (server.host.empty()) return std::unexpected(placement_errc::invalid_name);
+        if (server.host.empty()) return unexpected(placement_errc::invalid_name);
         labels.push_back(detail::ketama_label(server));
         total_weight += detail::ketama_weight(server);
     }
     std::ranges::sort(labels);
     if (std::ranges::adjacent_find(labels) != labels.end())
-        return std::unexpected(placement_errc::duplicate_name);
+        return unexpected(placement_errc::duplicate_name);
 
     std::vector<point> points;
     for (std::uint32_t index = 0; index < servers.size(); ++index) {
@@ -126,4 +125,4 @@ inline std::expected<ketama, placement_errc> ketama::make(std::vector<ketama_ser
     return ketama(std::move(servers), std::move(points));
 }
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

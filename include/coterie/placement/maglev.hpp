@@ -14,16 +14,16 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/token.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// Spreads connections and requests over servers by a table. Thread safety: as of a vector.
 class maglev {
@@ -33,9 +33,9 @@ public:
     ///
     /// Errors: placement_errc; too_large, if there are more nodes than entries, or 2^31 entries.
     /// Complexity: entries * (ln(entries) + most / average weight) steps on average.
-    [[nodiscard]] static std::expected<maglev, placement_errc> make(std::vector<node> nodes,
-                                                                    std::uint32_t entries = 65'537,
-                                                                    std::uint64_t seed = 0);
+    [[nodiscard]] static expected<maglev, placement_errc> make(std::vector<node> nodes,
+                                                               std::uint32_t entries = 65'537,
+                                                               std::uint64_t seed = 0);
 
     /// Returns the nodes, sorted by name.
     [[nodiscard]] const std::vector<node>& nodes() const noexcept { return nodes_; }
@@ -73,13 +73,12 @@ constexpr bool is_prime(std::uint64_t n) noexcept {
 
 }  // namespace detail
 
-inline std::expected<maglev, placement_errc> maglev::make(std::vector<node> nodes,
-                                                          std::uint32_t entries,
-                                                          std::uint64_t seed) {
+inline expected<maglev, placement_errc> maglev::make(std::vector<node> nodes, std::uint32_t entries,
+                                                     std::uint64_t seed) {
     auto sorted = detail::sorted(std::move(nodes));
-    if (!sorted.has_value()) return std::unexpected(sorted.error());
+    if (!sorted.has_value()) return unexpected(sorted.error());
     if (sorted->size() > entries || entries >= std::uint32_t{1} << 31)
-        return std::unexpected(placement_errc::too_large);
+        return unexpected(placement_errc::too_large);
     while (!detail::is_prime(entries)) ++entries;
     maglev made(*std::move(sorted));
     made.fill(entries, seed);
@@ -125,4 +124,4 @@ inline void maglev::fill(std::uint32_t entries, std::uint64_t seed) {
     }
 }
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -16,7 +16,7 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// A range of keys that a node of the new ring must copy.
 struct moved_range {
@@ -100,4 +100,4 @@ inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to
     }
 }
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

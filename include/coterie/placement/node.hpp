@@ -5,16 +5,16 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/placement/token.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// A machine that holds keys: its name, weight, zone and rack.
 struct node {
@@ -72,26 +72,26 @@ constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t seed) 
 }
 
 /// The nodes by name.
-inline std::expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
-    if (nodes.empty()) return std::unexpected(placement_errc::no_nodes);
+inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> nodes) {
+    if (nodes.empty()) return unexpected(placement_errc::no_nodes);
     if (nodes.size() > std::numeric_limits<node_index>::max())
-        return std::unexpected(placement_errc::too_large);
+        return unexpected(placement_errc::too_large);
     std::ranges::sort(nodes, {}, &node::name);
-    if (nodes.front().name.empty()) return std::unexpected(placement_errc::invalid_name);
+    if (nodes.front().name.empty()) return unexpected(placement_errc::invalid_name);
     if (std::ranges::adjacent_find(nodes, {}, &node::name) != nodes.end())
-        return std::unexpected(placement_errc::duplicate_name);
+        return unexpected(placement_errc::duplicate_name);
     double least = nodes.front().weight, most = least;
     for (const node& n : nodes) {
         // Within these, no quotient of weights and draws is 0 or infinite.
         if (!(n.weight >= 1e-100 && n.weight <= 1e100))
-            return std::unexpected(placement_errc::invalid_weight);
+            return unexpected(placement_errc::invalid_weight);
         least = std::min(least, n.weight);
         most = std::max(most, n.weight);
     }
-    if (!(most <= 1e6 * least)) return std::unexpected(placement_errc::invalid_weight);
+    if (!(most <= 1e6 * least)) return unexpected(placement_errc::invalid_weight);
     return nodes;
 }
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

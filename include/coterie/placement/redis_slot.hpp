@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// The number of hash slots in a Redis Cluster.
 inline constexpr std::uint16_t redis_slot_count = 16'384;
@@ -56,4 +56,4 @@ constexpr std::uint16_t redis_slot(std::string_view key) noexcept {
                                       redis_slot_count);
 }
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -13,18 +13,18 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/elementary.hpp>
 #include <coterie/core/detail/unfused.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/placement/detail/spread.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/placement/token.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 static_assert(coterie::detail::is_arithmetic_exact<>,
               "with -ffast-math some keys would have another node than on other machines: compile "
@@ -37,10 +37,10 @@ static_assert(coterie::detail::is_arithmetic_exact<>,
 class rendezvous {
 public:
     /// Makes a list of nodes. Errors: placement_errc.
-    [[nodiscard]] static std::expected<rendezvous, placement_errc> make(std::vector<node> nodes,
-                                                                        std::uint64_t seed = 0) {
+    [[nodiscard]] static expected<rendezvous, placement_errc> make(std::vector<node> nodes,
+                                                                   std::uint64_t seed = 0) {
         auto sorted = detail::sorted(std::move(nodes));
-        if (!sorted.has_value()) return std::unexpected(sorted.error());
+        if (!sorted.has_value()) return unexpected(sorted.error());
         rendezvous made(*std::move(sorted));
         for (const node& n : made.nodes_)
             made.hashes_.push_back(detail::hash_of_name(n.name, seed));
@@ -105,4 +105,4 @@ private:
     std::vector<std::uint64_t> hashes_;
 };
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -19,7 +19,7 @@
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::placement {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 namespace detail {
 
@@ -118,4 +118,4 @@ private:
     std::uint64_t value_ = 0;
 };
 
-}  // namespace coterie::inline v0::placement
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement

@@ -25,18 +25,18 @@
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Returns all quorums that contain no smaller one.
 ///
 /// Errors: too_many_nodes (more than 64), too_complex (more than `effort` sets looked at).
-[[nodiscard]] constexpr std::expected<std::vector<node_set>, expression_errc> minimal_quorums(
+[[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(
     const expression& e, std::size_t effort = default_effort);
 
 /// Returns how many nodes may fail, whichever they are, with a quorum left.
 ///
 /// Error: too_complex, only if a node stands in the expression twice.
-[[nodiscard]] constexpr std::expected<unsigned, expression_errc> resilience(
+[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
     const expression& e, std::size_t effort = default_effort);
 
 /// Returns the probability that a quorum is up.
@@ -44,7 +44,7 @@ namespace coterie::inline v0::quorum {
 /// Node i is up with probability `up[i]`, independently of the others. Requires: a probability for each node. Error:
 /// too_complex, only if nodes stand in the expression twice: each doubles the work. Complexity: O(e * threshold) in
 /// the elements if no node stands in it twice.
-[[nodiscard]] constexpr std::expected<double, expression_errc> availability(
+[[nodiscard]] constexpr expected<double, expression_errc> availability(
     const expression& e, std::span<const double> up, std::size_t effort = default_effort);
 
 /// Returns the expression over zones: each node is replaced by its zone.
@@ -56,7 +56,7 @@ namespace coterie::inline v0::quorum {
 ///
 /// Zones become nodes, under their names. Requires: a zone for each node, with another name than any node. Errors:
 /// too_large, too_deep.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> behind_zones(
+[[nodiscard]] constexpr expected<expression, expression_errc> behind_zones(
     const expression& e, std::span<const std::string> zones);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -70,9 +70,9 @@ public:
     constexpr minimal_sets(unsigned nodes, Accepts accepts, std::size_t effort)
         : nodes_(nodes), accepts_(accepts), effort_(effort) {}
 
-    [[nodiscard]] constexpr std::expected<std::vector<node_set>, expression_errc> list() {
+    [[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> list() {
         if (accepts_(node_set::all(nodes_)) && !extend(node_set(), 0))
-            return std::unexpected(expression_errc::too_complex);
+            return unexpected(expression_errc::too_complex);
         return std::move(found_);
     }
 
@@ -117,9 +117,9 @@ public:
             if (each.is_node() && ++places[each.value] == 2) repeated_.push_back(each.value);
     }
 
-    [[nodiscard]] constexpr std::expected<double, expression_errc> find(std::size_t effort) {
+    [[nodiscard]] constexpr expected<double, expression_errc> find(std::size_t effort) {
         if (repeated_.size() >= 63 || std::uint64_t{1} << repeated_.size() > effort)
-            return std::unexpected(expression_errc::too_complex);
+            return unexpected(expression_errc::too_complex);
         return decide(0);
     }
 
@@ -167,14 +167,14 @@ private:
 
 /// The expression with `leaf(node)` in the place of each node.
 template <class Leaf>
-[[nodiscard]] constexpr std::expected<expression, expression_errc> substitute(const expression& e,
-                                                                              Leaf leaf,
-                                                                              std::size_t at = 0) {
+[[nodiscard]] constexpr expected<expression, expression_errc> substitute(const expression& e,
+                                                                         Leaf leaf,
+                                                                         std::size_t at = 0) {
     const std::span<const element> elements = e.elements();
     if (elements[at].is_node()) return leaf(elements[at].value);
     std::vector<expression> members;
     std::vector<std::uint32_t> weights;
-    std::expected<expression, expression_errc> failed = std::unexpected(expression_errc{});
+    expected<expression, expression_errc> failed = unexpected(expression_errc{});
     bool ok = true;
     for_each_member(elements, at, [&](std::size_t member) {
         if (!ok) return;
@@ -192,25 +192,23 @@ template <class Leaf>
 
 }  // namespace detail
 
-constexpr std::expected<std::vector<node_set>, expression_errc> minimal_quorums(
-    const expression& e, std::size_t effort) {
-    if (e.node_count() > node_set::max_nodes)
-        return std::unexpected(expression_errc::too_many_nodes);
+constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(const expression& e,
+                                                                           std::size_t effort) {
+    if (e.node_count() > node_set::max_nodes) return unexpected(expression_errc::too_many_nodes);
     const auto accepts = [&e](node_set set) { return e.is_quorum(set); };
     return detail::minimal_sets(e.node_count(), accepts, effort).list();
 }
 
 // A smallest quorum of the dual is a smallest set of failures that leaves no quorum.
-constexpr std::expected<unsigned, expression_errc> resilience(const expression& e,
-                                                              std::size_t effort) {
+constexpr expected<unsigned, expression_errc> resilience(const expression& e, std::size_t effort) {
     const auto fatal = cheapest_quorum(e.dual(), std::vector<double>(e.node_count(), 1), effort);
-    if (!fatal.has_value()) return std::unexpected(fatal.error());
+    if (!fatal.has_value()) return unexpected(fatal.error());
     return static_cast<unsigned>(fatal->nodes.size()) - 1;
 }
 
-constexpr std::expected<double, expression_errc> availability(const expression& e,
-                                                              std::span<const double> up,
-                                                              std::size_t effort) {
+constexpr expected<double, expression_errc> availability(const expression& e,
+                                                         std::span<const double> up,
+                                                         std::size_t effort) {
     return detail::availability_fold(e, up).find(effort);
 }
 
@@ -221,11 +219,11 @@ constexpr expression by_zone(const expression& e, std::span<const std::string> z
     return *std::move(made);
 }
 
-constexpr std::expected<expression, expression_errc> behind_zones(
-    const expression& e, std::span<const std::string> zones) {
+constexpr expected<expression, expression_errc> behind_zones(const expression& e,
+                                                             std::span<const std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     return detail::substitute(
         e, [&](unsigned node) { return expression(zones[node]) * expression(e.names()[node]); });
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

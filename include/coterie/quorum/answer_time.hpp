@@ -20,7 +20,7 @@
 #include <coterie/quorum/at_least.hpp>
 #include <coterie/quorum/delay.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Returns the probability that r of the nodes have answered by time t.
 ///
@@ -83,4 +83,4 @@ constexpr delay answer_time(unsigned r, unsigned n, const D& each, double quanti
     return detail::earliest([&](delay t) { return answered_by(r, n, each, t); }, quantile);
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -15,7 +15,7 @@
 
 #include <coterie/quorum/detail/elementary.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Returns the probability that at least k of the events happen.
 ///
@@ -56,4 +56,4 @@ constexpr double probability_of_at_least(unsigned k, unsigned n, double each) {
     return detail::at_least(k, n, [each](unsigned) { return each; });
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -17,13 +17,13 @@
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Makes a grid: a quorum is one whole row.
 ///
 /// A row has `columns` members. The dual takes one member of every row. Errors: no_members; threshold_out_of_range if
 /// the members do not fill the rows. Source: Cheung, Ammar, Ahamad, "The grid protocol", TKDE 4(6), 1992.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> grid(
+[[nodiscard]] constexpr expected<expression, expression_errc> grid(
     const std::vector<expression>& members, std::size_t columns);
 
 /// Makes a tree: a quorum is the root and a quorum of one subtree.
@@ -34,7 +34,7 @@ namespace coterie::inline v0::quorum {
 ///
 /// The root weighs as much as all subtrees but one. Source: Agrawal, El Abbadi, "An efficient and fault-tolerant
 /// solution for distributed mutual exclusion", TOCS 9(1), 1991.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> tree(
+[[nodiscard]] constexpr expected<expression, expression_errc> tree(
     const std::vector<expression>& members, std::size_t arity = 2);
 
 /// Makes a hierarchy: a quorum is a majority of majorities.
@@ -42,15 +42,15 @@ namespace coterie::inline v0::quorum {
 /// The members form groups of `arity`, the groups form groups again, until one is left. Requires: arity >= 2. Errors:
 /// no_members; threshold_out_of_range if the number of members is no power of `arity`; too_deep. Source: Kumar,
 /// "Hierarchical quorum consensus", IEEE Trans. Computers 40(9), 1991.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> hierarchy(
+[[nodiscard]] constexpr expected<expression, expression_errc> hierarchy(
     const std::vector<expression>& members, std::size_t arity = 3);
 
 // --- details ---------------------------------------------------------------------------------------
 
-constexpr std::expected<expression, expression_errc> grid(const std::vector<expression>& members,
-                                                          std::size_t columns) {
+constexpr expected<expression, expression_errc> grid(const std::vector<expression>& members,
+                                                     std::size_t columns) {
     if (columns == 0 || members.size() % columns != 0)
-        return std::unexpected(expression_errc::threshold_out_of_range);
+        return unexpected(expression_errc::threshold_out_of_range);
     std::vector<expression> rows;
     for (auto row = members.begin(); row != members.end();) {
         const auto next = row + static_cast<std::ptrdiff_t>(columns);
@@ -64,12 +64,11 @@ constexpr std::expected<expression, expression_errc> grid(const std::vector<expr
 
 namespace detail {
 
-constexpr std::expected<expression, expression_errc> subtree(const std::vector<expression>& members,
-                                                             std::size_t arity, std::size_t root) {
+constexpr expected<expression, expression_errc> subtree(const std::vector<expression>& members,
+                                                        std::size_t arity, std::size_t root) {
     const std::size_t first = root * arity + 1;
     if (first >= members.size()) return members[root];
-    if (first + arity > members.size())
-        return std::unexpected(expression_errc::threshold_out_of_range);
+    if (first + arity > members.size()) return unexpected(expression_errc::threshold_out_of_range);
     const auto all = static_cast<std::uint32_t>(arity);
     std::vector<weighted_member> parts = {{members[root], all - 1}};
     for (std::size_t child = first; child < first + arity; ++child) {
@@ -82,21 +81,20 @@ constexpr std::expected<expression, expression_errc> subtree(const std::vector<e
 
 }  // namespace detail
 
-constexpr std::expected<expression, expression_errc> tree(const std::vector<expression>& members,
-                                                          std::size_t arity) {
+constexpr expected<expression, expression_errc> tree(const std::vector<expression>& members,
+                                                     std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
-    if (members.empty()) return std::unexpected(expression_errc::no_members);
+    if (members.empty()) return unexpected(expression_errc::no_members);
     return detail::subtree(members, arity, 0);
 }
 
-constexpr std::expected<expression, expression_errc> hierarchy(
-    const std::vector<expression>& members, std::size_t arity) {
+constexpr expected<expression, expression_errc> hierarchy(const std::vector<expression>& members,
+                                                          std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
-    if (members.empty()) return std::unexpected(expression_errc::no_members);
+    if (members.empty()) return unexpected(expression_errc::no_members);
     std::vector<expression> level = members;
     while (level.size() > 1) {
-        if (level.size() % arity != 0)
-            return std::unexpected(expression_errc::threshold_out_of_range);
+        if (level.size() % arity != 0) return unexpected(expression_errc::threshold_out_of_range);
         std::vector<expression> above;
         for (auto group = level.begin(); group != level.end();) {
             const auto next = group + static_cast<std::ptrdiff_t>(arity);
@@ -110,4 +108,4 @@ constexpr std::expected<expression, expression_errc> hierarchy(
     return level.front();
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

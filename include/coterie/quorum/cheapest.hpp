@@ -24,7 +24,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// A quorum and the sum of the prices of its nodes.
 struct priced_quorum {
@@ -43,7 +43,7 @@ inline constexpr std::size_t default_effort = 1 << 20;
 /// An infinite price keeps a node out. If no quorum is left, the price is infinite and there are no nodes. Requires:
 /// a price for each node, none negative. Error: too_complex, only if a node stands in the expression twice.
 /// Complexity: for one fold O(e log e) in the elements, for weighted gates O(members * threshold).
-[[nodiscard]] constexpr std::expected<priced_quorum, expression_errc> cheapest_quorum(
+[[nodiscard]] constexpr expected<priced_quorum, expression_errc> cheapest_quorum(
     const expression& e, std::span<const double> prices, std::size_t effort = default_effort);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -127,7 +127,7 @@ public:
             if (each.is_node()) ++places_[each.value];
     }
 
-    [[nodiscard]] constexpr std::expected<priced_quorum, expression_errc> find(
+    [[nodiscard]] constexpr expected<priced_quorum, expression_errc> find(
         std::span<const double> prices, std::size_t effort) {
         COTERIE_ASSERT(prices.size() == places_.size());
         prices_ = prices;
@@ -136,7 +136,7 @@ public:
         for (std::size_t node = 0; node < prices.size(); ++node)
             if (places_[node] > 1) shares_[node] /= places_[node];
         effort_ = effort;
-        if (!search(0)) return std::unexpected(expression_errc::too_complex);
+        if (!search(0)) return unexpected(expression_errc::too_complex);
         return std::move(best_);
     }
 
@@ -222,9 +222,10 @@ private:
 
 }  // namespace detail
 
-constexpr std::expected<priced_quorum, expression_errc> cheapest_quorum(
-    const expression& e, std::span<const double> prices, std::size_t effort) {
+constexpr expected<priced_quorum, expression_errc> cheapest_quorum(const expression& e,
+                                                                   std::span<const double> prices,
+                                                                   std::size_t effort) {
     return detail::cheapest_finder(e).find(prices, effort);
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

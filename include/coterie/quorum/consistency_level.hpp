@@ -20,15 +20,15 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// A consistency level: how many replicas must answer, and where.
 enum class consistency_level : std::uint8_t {
@@ -113,7 +113,7 @@ public:
     /// Returns the rule of a level. Data centre i has replicas[i].
     ///
     /// Errors: bad_topology, unknown_datacenter, too_few_replicas.
-    [[nodiscard]] static constexpr std::expected<level_rule, level_errc> of(
+    [[nodiscard]] static constexpr expected<level_rule, level_errc> of(
         std::span<const unsigned> replicas, level_at at);
 
     /// Returns whether these answers satisfy the level.
@@ -171,7 +171,7 @@ struct level_miss {
 /// Returns a read and a write that miss each other, or nothing if all meet.
 ///
 /// The answer is exact. Errors: all of level_errc.
-[[nodiscard]] constexpr std::expected<std::optional<level_miss>, level_errc> find_miss(
+[[nodiscard]] constexpr expected<std::optional<level_miss>, level_errc> find_miss(
     std::span<const unsigned> replicas, level_at read, level_at write);
 
 /// Says for which clients a read sees every write.
@@ -193,7 +193,7 @@ enum class level_verdict : std::uint8_t {
 /// Says where reads at one level see all writes at another.
 ///
 /// Errors: those of find_miss, for any data centre.
-[[nodiscard]] constexpr std::expected<level_verdict, level_errc> judge(
+[[nodiscard]] constexpr expected<level_verdict, level_errc> judge(
     std::span<const unsigned> replicas, consistency_level read, consistency_level write);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -251,14 +251,14 @@ constexpr void level_rule::demand(level_at at) {
     needed_ = std::max(needed_, by_site);
 }
 
-constexpr std::expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
-                                                               level_at at) {
+constexpr expected<level_rule, level_errc> level_rule::of(std::span<const unsigned> replicas,
+                                                          level_at at) {
     level_rule rule;
-    if (!rule.place(replicas)) return std::unexpected(level_errc::bad_topology);
-    if (at.datacenter >= rule.size_) return std::unexpected(level_errc::unknown_datacenter);
+    if (!rule.place(replicas)) return unexpected(level_errc::bad_topology);
+    if (at.datacenter >= rule.size_) return unexpected(level_errc::unknown_datacenter);
     rule.demand(at);
     if (rule.nodes().empty() || !rule.is_quorum(rule.nodes()))
-        return std::unexpected(level_errc::too_few_replicas);
+        return unexpected(level_errc::too_few_replicas);
     return rule;
 }
 
@@ -268,15 +268,14 @@ constexpr node_set level_rule::nodes() const noexcept {
     return all;
 }
 
-constexpr std::expected<std::optional<level_miss>, level_errc> find_miss(
+constexpr expected<std::optional<level_miss>, level_errc> find_miss(
     std::span<const unsigned> replicas, level_at read, level_at write) {
-    if (read.level == consistency_level::any) return std::unexpected(level_errc::write_only);
-    if (is_serial(write.level) && !is_serial(read.level))
-        return std::unexpected(level_errc::not_serial);
+    if (read.level == consistency_level::any) return unexpected(level_errc::write_only);
+    if (is_serial(write.level) && !is_serial(read.level)) return unexpected(level_errc::not_serial);
     const auto reads = level_rule::of(replicas, read);
-    if (!reads.has_value()) return std::unexpected(reads.error());
+    if (!reads.has_value()) return unexpected(reads.error());
     const auto writes = level_rule::of(replicas, write);
-    if (!writes.has_value()) return std::unexpected(writes.error());
+    if (!writes.has_value()) return unexpected(writes.error());
 
     // Each takes what it needs in each data centre, and what it needs beyond that wherever something is left.
     level_miss miss;
@@ -293,15 +292,15 @@ constexpr std::expected<std::optional<level_miss>, level_errc> find_miss(
     return miss;
 }
 
-constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigned> replicas,
-                                                         consistency_level read,
-                                                         consistency_level write) {
+constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> replicas,
+                                                    consistency_level read,
+                                                    consistency_level write) {
     auto found = level_verdict::everywhere;
-    if (replicas.empty()) return std::unexpected(level_errc::bad_topology);
+    if (replicas.empty()) return unexpected(level_errc::bad_topology);
     for (unsigned r = 0; r < replicas.size(); ++r) {
         for (unsigned w = 0; w < replicas.size(); ++w) {
             const auto miss = find_miss(replicas, {read, r}, {write, w});
-            if (!miss.has_value()) return std::unexpected(miss.error());
+            if (!miss.has_value()) return unexpected(miss.error());
             if (!miss->has_value()) continue;
             found =
                 std::min(found, r == w ? level_verdict::nowhere : level_verdict::one_datacenter);
@@ -310,4 +309,4 @@ constexpr std::expected<level_verdict, level_errc> judge(std::span<const unsigne
     return found;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

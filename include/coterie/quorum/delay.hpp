@@ -16,17 +16,17 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <ratio>
 #include <span>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/detail/elementary.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// A delay in milliseconds, as a real number. Other durations convert to it without a cast.
 using delay = std::chrono::duration<double, std::milli>;
@@ -129,8 +129,7 @@ enum class delay_errc : std::uint8_t {
 class empirical {
 public:
     /// Makes a distribution of samples in any order. Errors: no_samples, not_a_delay. Complexity: linear.
-    [[nodiscard]] static constexpr std::expected<empirical, delay_errc> from(
-        std::vector<delay> samples);
+    [[nodiscard]] static constexpr expected<empirical, delay_errc> from(std::vector<delay> samples);
 
     /// \copydoc constant_delay::operator()
     template <random_bit_generator G>
@@ -253,10 +252,10 @@ constexpr double pareto::cdf(delay t) const noexcept {
     return t <= minimum ? 0 : 1 - detail::exponential_of(alpha * detail::natural_log(minimum / t));
 }
 
-constexpr std::expected<empirical, delay_errc> empirical::from(std::vector<delay> samples) {
-    if (samples.empty()) return std::unexpected(delay_errc::no_samples);
+constexpr expected<empirical, delay_errc> empirical::from(std::vector<delay> samples) {
+    if (samples.empty()) return unexpected(delay_errc::no_samples);
     for (const delay d : samples)
-        if (!detail::is_delay(d)) return std::unexpected(delay_errc::not_a_delay);
+        if (!detail::is_delay(d)) return unexpected(delay_errc::not_a_delay);
     detail::sort_delays(samples);
     return empirical(std::move(samples));
 }
@@ -266,4 +265,4 @@ constexpr double empirical::cdf(delay t) const noexcept {
            static_cast<double>(sorted_.size());
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -7,7 +7,7 @@
 //   const quorum::expression a("a"), b("b"), c("c"), d("d");
 //   const auto rows = a * b + c * d;                       // a two-by-two grid: a whole row
 //   const auto columns = rows.dual();                      // meets every row: (a + b) * (c + d)
-//   const auto two = quorum::choose(2, {a, b, c * d});     // std::expected: 2 may be out of range
+//   const auto two = quorum::choose(2, {a, b, c * d});     // expected: 2 may be out of range
 //
 // Every gate has members with weights, and a threshold. Its dual has the same members, and the threshold "total
 // weight - threshold + 1".
@@ -28,7 +28,7 @@
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Why an expression cannot be built, or a query about it cannot be evaluated.
 enum class expression_errc : std::uint8_t {
@@ -103,7 +103,7 @@ public:
     ///
     /// Errors: no_members, threshold_out_of_range, weight_out_of_range, too_large, too_deep. Complexity: linear in
     /// the elements, plus a sort of the names.
-    [[nodiscard]] static constexpr std::expected<expression, expression_errc> gate(
+    [[nodiscard]] static constexpr expected<expression, expression_errc> gate(
         std::span<const expression> members, std::span<const std::uint32_t> weights,
         std::uint32_t threshold);
 
@@ -179,17 +179,17 @@ template <class Visit>
 constexpr void for_each_member(std::span<const element> elements, std::size_t gate, Visit visit);
 
 /// Makes a gate where any k of the members are enough. Errors: as of `expression::gate`.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> choose(
+[[nodiscard]] constexpr expected<expression, expression_errc> choose(
     std::uint32_t k, const std::vector<expression>& members);
 
 /// Makes a gate where one of the members is enough. Error: as of `expression::gate`.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> any_of(
+[[nodiscard]] constexpr expected<expression, expression_errc> any_of(
     const std::vector<expression>& members);
 /// Makes a gate where all members are needed. Error: as of `expression::gate`.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> all_of(
+[[nodiscard]] constexpr expected<expression, expression_errc> all_of(
     const std::vector<expression>& members);
 /// Makes a gate where more than half of the members are needed. Error: as of `expression::gate`.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> majority(
+[[nodiscard]] constexpr expected<expression, expression_errc> majority(
     const std::vector<expression>& members);
 
 /// A member of a weighted gate, and its weight.
@@ -201,7 +201,7 @@ struct weighted_member {
 /// Makes a gate whose members must together weigh `threshold`.
 ///
 /// Errors: as of `expression::gate`. Source: Gifford, "Weighted voting for replicated data", SOSP 1979.
-[[nodiscard]] constexpr std::expected<expression, expression_errc> weighted(
+[[nodiscard]] constexpr expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members);
 
 /// Returns nodes named prefix0, prefix1, and so on.
@@ -245,29 +245,29 @@ constexpr void for_each_member(std::span<const element> elements, std::size_t ga
     for (std::size_t at = gate + 1; at < end; at += elements[at].extent) visit(at);
 }
 
-constexpr std::expected<expression, expression_errc> expression::gate(
+constexpr expected<expression, expression_errc> expression::gate(
     std::span<const expression> members, std::span<const std::uint32_t> weights,
     std::uint32_t threshold) {
     COTERIE_ASSERT(members.size() == weights.size());
-    if (members.empty()) return std::unexpected(expression_errc::no_members);
+    if (members.empty()) return unexpected(expression_errc::no_members);
     std::uint64_t total = 0;
     std::size_t leaves = 0;
     std::size_t depth = 0;
     bool unit = true;
     for (std::size_t i = 0; i < members.size(); ++i) {
-        if (weights[i] == 0) return std::unexpected(expression_errc::weight_out_of_range);
+        if (weights[i] == 0) return unexpected(expression_errc::weight_out_of_range);
         total += weights[i];
         unit = unit && weights[i] == 1;
         leaves += static_cast<std::size_t>(
             std::ranges::count_if(members[i].elements_, &element::is_node));
         depth = std::max(depth, members[i].depth_);
     }
-    if (leaves > max_leaves) return std::unexpected(expression_errc::too_large);
-    if (total > max_weight) return std::unexpected(expression_errc::weight_out_of_range);
+    if (leaves > max_leaves) return unexpected(expression_errc::too_large);
+    if (total > max_weight) return unexpected(expression_errc::weight_out_of_range);
     if (threshold == 0 || threshold > total)
-        return std::unexpected(expression_errc::threshold_out_of_range);
+        return unexpected(expression_errc::threshold_out_of_range);
     if (members.size() == 1) return members[0];
-    if (depth >= max_depth) return std::unexpected(expression_errc::too_deep);
+    if (depth >= max_depth) return unexpected(expression_errc::too_deep);
 
     operation kind = operation::choose;
     if (unit && threshold == 1) kind = operation::any;
@@ -438,34 +438,31 @@ constexpr void expression::append_text(std::string& out, std::size_t at, operati
 namespace detail {
 
 /// Members of weight 1 each.
-constexpr std::expected<expression, expression_errc> unit_gate(std::span<const expression> members,
-                                                               std::uint32_t threshold) {
+constexpr expected<expression, expression_errc> unit_gate(std::span<const expression> members,
+                                                          std::uint32_t threshold) {
     return expression::gate(members, std::vector<std::uint32_t>(members.size(), 1), threshold);
 }
 
 }  // namespace detail
 
-constexpr std::expected<expression, expression_errc> choose(
-    std::uint32_t k, const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> choose(std::uint32_t k,
+                                                       const std::vector<expression>& members) {
     return detail::unit_gate(members, k);
 }
 
-constexpr std::expected<expression, expression_errc> any_of(
-    const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> any_of(const std::vector<expression>& members) {
     return detail::unit_gate(members, 1);
 }
 
-constexpr std::expected<expression, expression_errc> all_of(
-    const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> all_of(const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size()));
 }
 
-constexpr std::expected<expression, expression_errc> majority(
-    const std::vector<expression>& members) {
+constexpr expected<expression, expression_errc> majority(const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size() / 2 + 1));
 }
 
-constexpr std::expected<expression, expression_errc> weighted(
+constexpr expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members) {
     std::vector<expression> expressions;
     std::vector<std::uint32_t> weights;
@@ -486,4 +483,4 @@ constexpr std::vector<expression> numbered_nodes(std::string_view prefix, unsign
     return nodes;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -4,24 +4,24 @@
 // Reads measured delays from the text of a file. The text has numbers of milliseconds, with spaces, commas,
 // semicolons or line ends between them.
 //
-//   const auto delays = quorum::parse_delays(text);          // std::expected<std::vector<delay>, parse_error>
+//   const auto delays = quorum::parse_delays(text);          // expected<std::vector<delay>, parse_error>
 //   const auto model = quorum::empirical::from(*delays);
 //
 // Decimals have a point. A table is refused, since only one of its columns can be the delays.
 
 #include <charconv>
 #include <cstddef>
-#include <expected>
 #include <limits>
 #include <string_view>
 #include <system_error>
 #include <vector>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/quorum/delay.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Reads the delays of a text: numbers of milliseconds.
 ///
@@ -32,8 +32,7 @@ namespace coterie::inline v0::quorum {
 ///
 /// Errors: invalid_character if something else than a number or a separator stands there, and at the first separator
 /// in the second row of a table; out_of_range if a number is negative or not finite. Complexity: linear.
-[[nodiscard]] inline std::expected<std::vector<delay>, parse_error> parse_delays(
-    std::string_view text);
+[[nodiscard]] inline expected<std::vector<delay>, parse_error> parse_delays(std::string_view text);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -150,7 +149,7 @@ private:
 
 }  // namespace detail
 
-inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_view text) {
+inline expected<std::vector<delay>, parse_error> parse_delays(std::string_view text) {
     constexpr std::string_view separators = " \t\r\n,;";
     std::vector<delay> delays;
     detail::table_detector table;
@@ -158,7 +157,7 @@ inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_v
     while (at < text.size()) {
         if (const std::size_t comma = detail::comma_in_number(text, at);
             comma != std::string_view::npos)
-            return std::unexpected(parse_error{parse_errc::invalid_character, comma});
+            return unexpected(parse_error{parse_errc::invalid_character, comma});
         double value = 0;
         const char* const end = text.data() + text.size();
 #ifdef __cpp_lib_to_chars
@@ -168,16 +167,16 @@ inline std::expected<std::vector<delay>, parse_error> parse_delays(std::string_v
 #endif
         if (failure == std::errc::invalid_argument ||
             (stop != end && separators.find(*stop) == std::string_view::npos))
-            return std::unexpected(parse_error{parse_errc::invalid_character, at});
+            return unexpected(parse_error{parse_errc::invalid_character, at});
         if (failure != std::errc{} || !detail::is_delay(delay(value)))
-            return std::unexpected(parse_error{parse_errc::out_of_range, at});
+            return unexpected(parse_error{parse_errc::out_of_range, at});
         delays.emplace_back(value);
         const auto gap = static_cast<std::size_t>(stop - text.data());
         at = text.find_first_not_of(separators, gap);
         if (table.ends_second_row(text.substr(gap, at - gap), gap, at >= text.size()))
-            return std::unexpected(parse_error{parse_errc::invalid_character, table.first_gap()});
+            return unexpected(parse_error{parse_errc::invalid_character, table.first_gap()});
     }
     return delays;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

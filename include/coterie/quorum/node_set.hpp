@@ -15,7 +15,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/error.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// A set of nodes with the numbers 0 to 63.
 ///
@@ -145,4 +145,4 @@ constexpr void node_set::append_to(Out& out) const {
     out.push_back('}');
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -25,7 +25,7 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/tally.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 class findings;
 
@@ -415,4 +415,4 @@ constexpr void finding::append_to(Out& out) const {
     }
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -36,7 +36,7 @@
 #include <coterie/quorum/quorum_system.hpp>
 #include <coterie/quorum/strategy.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// What optimize() makes as small as possible.
 ///
@@ -136,9 +136,10 @@ struct plan {
 ///
 /// Complexity: a few pivots for each node, each quadratic in the rows. Quorums are listed only if resilience is asked
 /// for and nodes stand in an expression twice or have weights.
-[[nodiscard]] inline std::expected<plan, optimize_error> optimize(
-    const quorum_system& system, objective goal, const workload& work, const limits& within = {},
-    std::size_t effort = default_effort);
+[[nodiscard]] inline expected<plan, optimize_error> optimize(const quorum_system& system,
+                                                             objective goal, const workload& work,
+                                                             const limits& within = {},
+                                                             std::size_t effort = default_effort);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -192,17 +193,17 @@ public:
         latency_.limit = within.latency.value_or(mean_time{0}).count();
     }
 
-    [[nodiscard]] std::expected<plan, optimize_error> run() {
+    [[nodiscard]] expected<plan, optimize_error> run() {
         for (const criterion* c : {&load_, &network_, &latency_})
             if (c->limited && c->is_goal) return failure(optimize_errc::invalid_limit);
-        if (auto done = start(); !done.has_value()) return std::unexpected(done.error());
+        if (auto done = start(); !done.has_value()) return unexpected(done.error());
         plan played = played_plan();
         const bool unlimited = !load_.limited && !network_.limited && !latency_.limited;
         if (unlimited && played.gap <= converged) return played;
         set_scales(objective_of(played.cost, goal_));
         build_program();
         if (program_.cost() > 0) {
-            if (auto done = improve(); !done.has_value()) return std::unexpected(done.error());
+            if (auto done = improve(); !done.has_value()) return unexpected(done.error());
             if (program_.cost() > feasible) return binding_limits();
         }
         program_.set_repairing(false);
@@ -241,8 +242,8 @@ private:
     static constexpr double enough = 1e-9;
     static constexpr double converged = 1e-12;
 
-    static std::unexpected<optimize_error> failure(optimize_errc code) {
-        return std::unexpected(optimize_error{code});
+    static unexpected<optimize_error> failure(optimize_errc code) {
+        return unexpected(optimize_error{code});
     }
 
     // The load of each node at each fraction, where it matters.
@@ -270,7 +271,7 @@ private:
     }
 
     // Finds quorums to begin with.
-    std::expected<void, optimize_error> start() {
+    expected<void, optimize_error> start() {
         if (failures_ >= nodes_) return failure(optimize_errc::not_resilient);
         if (rows_ > max_rows) return failure(optimize_errc::too_complex);
         for (const bool is_read : {true, false}) {
@@ -287,7 +288,7 @@ private:
     // Each side in turn asks the quorum that the loads so far make cheapest (Brown, "Iterative solution of
     // games by fictitious play", 1951). Nodes that are alike are soon equally busy, and there may be
     // nothing left to do; if there is, these are good quorums to begin with.
-    std::expected<void, optimize_error> play() {
+    expected<void, optimize_error> play() {
         std::vector<double> units[2];
         for (const bool is_read : {true, false})
             for (unsigned node = 0; node < nodes_; ++node) {
@@ -439,7 +440,7 @@ private:
     [[nodiscard]] quorum_pricer& pricer(bool is_read) { return is_read ? reads_ : writes_; }
 
     // Adds the quorums that the present prices ask for, until there are none.
-    std::expected<void, optimize_error> improve() {
+    expected<void, optimize_error> improve() {
         for (std::size_t round = 0; round < max_rounds; ++round) {
             if (!program_.solve(max_rounds)) return failure(optimize_errc::too_complex);
             const std::vector<double> duals = program_.duals();
@@ -495,7 +496,7 @@ private:
         return sum;
     }
 
-    std::expected<priced_quorum, expression_errc> find_cheapest(bool is_read) {
+    expected<priced_quorum, expression_errc> find_cheapest(bool is_read) {
         const double part = is_read ? read_fraction_ : 1 - read_fraction_;
         node_prices_.assign(nodes_, unfused(network_.price * network_.scale * part));
         for (std::size_t share = 0; load_.matters() && share < shares_.size(); ++share)
@@ -505,12 +506,12 @@ private:
         return pricer(is_read).find(node_prices_, latency_.price * latency_.scale * part, effort_);
     }
 
-    [[nodiscard]] std::expected<plan, optimize_error> binding_limits() const {
+    [[nodiscard]] expected<plan, optimize_error> binding_limits() const {
         optimize_error error{optimize_errc::infeasible};
         error.load = load_.limited && load_.price > feasible;
         error.network_load = network_.limited && network_.price > feasible;
         error.latency = latency_.limited && latency_.price > feasible;
-        return std::unexpected(error);
+        return unexpected(error);
     }
 
     /// The strategy that asks each quorum so often.
@@ -548,10 +549,10 @@ private:
     }
 
     // Rounding may have stopped the program early; computed anew, it goes on.
-    [[nodiscard]] std::expected<plan, optimize_error> best_plan() {
+    [[nodiscard]] expected<plan, optimize_error> best_plan() {
         for (int attempt = 0; attempt < 4; ++attempt) {
             if (attempt > 0) program_.refactor();
-            if (auto done = improve(); !done.has_value()) return std::unexpected(done.error());
+            if (auto done = improve(); !done.has_value()) return unexpected(done.error());
             std::vector<double> values(program_.column_count(), 0);
             for (std::size_t row = 0; row < rows_; ++row)
                 if (program_.value_at(row) > converged)
@@ -591,14 +592,14 @@ private:
 
 }  // namespace detail
 
-inline std::expected<plan, optimize_error> optimize(const quorum_system& system, objective goal,
-                                                    const workload& work, const limits& within,
-                                                    std::size_t effort) {
+inline expected<plan, optimize_error> optimize(const quorum_system& system, objective goal,
+                                               const workload& work, const limits& within,
+                                               std::size_t effort) {
     if (!work.valid_for(system.node_count()))
-        return std::unexpected(optimize_error{optimize_errc::invalid_workload});
+        return unexpected(optimize_error{optimize_errc::invalid_workload});
     if (within.find_bad() != nullptr)
-        return std::unexpected(optimize_error{optimize_errc::invalid_limit});
+        return unexpected(optimize_error{optimize_errc::invalid_limit});
     return detail::optimizer(system, goal, work, within, effort).run();
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -15,19 +15,19 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <span>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/delay.hpp>
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
 #include <coterie/quorum/tally.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Why there is no report.
 enum class pacelc_errc : std::uint8_t {
@@ -57,12 +57,11 @@ public:
     /// Returns a network with one delay within every zone, and one between any two.
     ///
     /// Delays are one way. Errors: bad_network.
-    [[nodiscard]] static constexpr std::expected<network, pacelc_errc> uniform(
+    [[nodiscard]] static constexpr expected<network, pacelc_errc> uniform(
         std::span<const unsigned> replicas, delay within, delay across);
 
     /// Sets the delay between two zones, in both directions, or that within one zone. Errors: bad_network.
-    constexpr std::expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b,
-                                                         delay one_way);
+    constexpr expected<void, pacelc_errc> set_delay(std::size_t a, std::size_t b, delay one_way);
 
     /// Returns the number of zones.
     [[nodiscard]] constexpr std::size_t zones() const noexcept { return zones_; }
@@ -146,16 +145,16 @@ enum class choice : std::uint8_t {
 class pacelc {
 public:
     /// Judges N, R and W. Errors: bad_configuration, also if N is not the number of replicas.
-    [[nodiscard]] static constexpr std::expected<pacelc, pacelc_errc> of(const nrw& c,
-                                                                         const network& net);
+    [[nodiscard]] static constexpr expected<pacelc, pacelc_errc> of(const nrw& c,
+                                                                    const network& net);
 
     /// Judges a level for reads and one for writes. Zones are data centres.
     ///
     /// A coordinator is in the zone of its client. The levels are consistent if judge() says so for clients
     /// everywhere. Errors: bad_configuration.
-    [[nodiscard]] static constexpr std::expected<pacelc, pacelc_errc> of(consistency_level read,
-                                                                         consistency_level write,
-                                                                         const network& net);
+    [[nodiscard]] static constexpr expected<pacelc, pacelc_errc> of(consistency_level read,
+                                                                    consistency_level write,
+                                                                    const network& net);
 
     /// Judges any rules. `they_meet` says whether each read quorum meets each write quorum.
     template <quorum_rule Read, quorum_rule Write>
@@ -258,28 +257,28 @@ constexpr const char* letter_of(choice c, const char* other) noexcept {
 
 }  // namespace detail
 
-constexpr std::expected<network, pacelc_errc> network::uniform(std::span<const unsigned> replicas,
-                                                               delay within, delay across) {
+constexpr expected<network, pacelc_errc> network::uniform(std::span<const unsigned> replicas,
+                                                          delay within, delay across) {
     network net;
     unsigned total = 0;
     if (replicas.empty() || replicas.size() > max_zones)
-        return std::unexpected(pacelc_errc::bad_network);
+        return unexpected(pacelc_errc::bad_network);
     for (const unsigned count : replicas) {
-        if (count > node_set::max_nodes - total) return std::unexpected(pacelc_errc::bad_network);
+        if (count > node_set::max_nodes - total) return unexpected(pacelc_errc::bad_network);
         total += count;
         net.replicas_[net.zones_++] = count;
     }
     if (total == 0 || !detail::is_delay(within) || !detail::is_delay(across))
-        return std::unexpected(pacelc_errc::bad_network);
+        return unexpected(pacelc_errc::bad_network);
     for (std::size_t a = 0; a < net.zones_; ++a)
         for (std::size_t b = 0; b < net.zones_; ++b) net.one_way_[a][b] = a == b ? within : across;
     return net;
 }
 
-constexpr std::expected<void, pacelc_errc> network::set_delay(std::size_t a, std::size_t b,
-                                                              delay one_way) {
+constexpr expected<void, pacelc_errc> network::set_delay(std::size_t a, std::size_t b,
+                                                         delay one_way) {
     if (a >= zones_ || b >= zones_ || !detail::is_delay(one_way))
-        return std::unexpected(pacelc_errc::bad_network);
+        return unexpected(pacelc_errc::bad_network);
     one_way_[a][b] = one_way_[b][a] = one_way;
     return {};
 }
@@ -333,17 +332,16 @@ constexpr pacelc pacelc::of(const Read& read, const Write& write, bool they_meet
                        net);
 }
 
-constexpr std::expected<pacelc, pacelc_errc> pacelc::of(const nrw& c, const network& net) {
+constexpr expected<pacelc, pacelc_errc> pacelc::of(const nrw& c, const network& net) {
     if (!c.is_valid() || c.n != net.nodes().size())
-        return std::unexpected(pacelc_errc::bad_configuration);
+        return unexpected(pacelc_errc::bad_configuration);
     return of(c.read_rule(), c.write_rule(), c.reads_meet_writes(), net);
 }
 
-constexpr std::expected<pacelc, pacelc_errc> pacelc::of(consistency_level read,
-                                                        consistency_level write,
-                                                        const network& net) {
+constexpr expected<pacelc, pacelc_errc> pacelc::of(consistency_level read, consistency_level write,
+                                                   const network& net) {
     const auto verdict = judge(net.replicas(), read, write);
-    if (!verdict.has_value()) return std::unexpected(pacelc_errc::bad_configuration);
+    if (!verdict.has_value()) return unexpected(pacelc_errc::bad_configuration);
     const auto rule_in = [&net](consistency_level level) {
         return [&net, level](unsigned zone, node_set nodes) {
             return level_rule::of(net.replicas(), {level, zone})->is_quorum(nodes);
@@ -392,4 +390,4 @@ constexpr void pacelc::append_to(Out& out) const {
     }
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -26,7 +26,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Why a string is not an expression.
 enum class syntax_errc : std::uint8_t {
@@ -96,12 +96,12 @@ inline constexpr std::size_t max_text = std::size_t{1} << 18;
 /// Reads an expression. Nodes get numbers in the order in which they appear.
 ///
 /// Complexity: linear in the text, plus a sort of the names.
-[[nodiscard]] constexpr std::expected<expression, syntax_error> parse(std::string_view text);
+[[nodiscard]] constexpr expected<expression, syntax_error> parse(std::string_view text);
 
 /// Reads an expression over the nodes of `names`, numbered as there.
 ///
 /// Other names are the error unknown_node.
-[[nodiscard]] constexpr std::expected<expression, syntax_error> parse(
+[[nodiscard]] constexpr expected<expression, syntax_error> parse(
     std::string_view text, const std::vector<std::string>& names);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -115,7 +115,7 @@ public:
                                 bool any_name)
         : text_(text), names_(names), name_count_(names.size()), any_name_(any_name) {}
 
-    [[nodiscard]] constexpr std::expected<expression, syntax_error> read() {
+    [[nodiscard]] constexpr expected<expression, syntax_error> read() {
         std::vector<expression> whole;
         if (text_.size() > max_text) {
             at_ = max_text;
@@ -124,7 +124,7 @@ public:
             skip_space();
             if (at_ < text_.size()) fail(syntax_errc::expected_operator);
         }
-        if (failed_) return std::unexpected(error_);
+        if (failed_) return unexpected(error_);
         return std::move(whole.front());
     }
 
@@ -308,15 +308,15 @@ private:
 
 }  // namespace detail
 
-constexpr std::expected<expression, syntax_error> parse(std::string_view text) {
+constexpr expected<expression, syntax_error> parse(std::string_view text) {
     return detail::expression_parser(text, {}, true).read();
 }
 
-constexpr std::expected<expression, syntax_error> parse(std::string_view text,
-                                                        const std::vector<std::string>& names) {
+constexpr expected<expression, syntax_error> parse(std::string_view text,
+                                                   const std::vector<std::string>& names) {
     auto parsed = detail::expression_parser(text, names, false).read();
     if (parsed.has_value()) return parsed->over(names);
     return parsed;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -46,7 +46,7 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/nrw.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// The delays between the clients and one replica, each one way.
 struct replica_delays {
@@ -320,4 +320,4 @@ constexpr double older_read_probability(const nrw& c, double writes_per_read) {
                       : 0;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

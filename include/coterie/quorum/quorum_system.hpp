@@ -22,7 +22,7 @@
 #include <coterie/quorum/cheapest.hpp>
 #include <coterie/quorum/expression.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Why two expressions are no quorum system.
 enum class system_errc : std::uint8_t {
@@ -74,7 +74,7 @@ public:
     /// Nodes have the numbers that they have in `reads`; those that stand only in `writes` follow. Complexity: linear
     /// if the sides differ only in thresholds, or if their sizes decide. Otherwise it is a search that grows
     /// exponentially with the nodes, and gives up after `effort` steps.
-    [[nodiscard]] static constexpr std::expected<quorum_system, system_error> make(
+    [[nodiscard]] static constexpr expected<quorum_system, system_error> make(
         const expression& reads, const expression& writes, std::size_t effort = default_effort);
 
     /// Returns the expression for reads. Both sides have the same nodes.
@@ -100,7 +100,7 @@ private:
 /// Returns how many nodes may fail, with a read quorum and a write quorum left.
 ///
 /// Error: too_complex, only if a node stands in an expression twice.
-[[nodiscard]] constexpr std::expected<unsigned, expression_errc> resilience(
+[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
     const quorum_system& system, std::size_t effort = default_effort);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -210,9 +210,9 @@ constexpr bool too_large_to_miss(const expression& reads, const expression& writ
 
 }  // namespace detail
 
-constexpr std::expected<quorum_system, system_error> quorum_system::make(const expression& reads,
-                                                                         const expression& writes,
-                                                                         std::size_t effort) {
+constexpr expected<quorum_system, system_error> quorum_system::make(const expression& reads,
+                                                                    const expression& writes,
+                                                                    std::size_t effort) {
     std::vector<std::string> names = reads.names();
     for (const std::string& name : writes.names())
         if (reads.find(name) == reads.node_count()) names.push_back(name);
@@ -225,14 +225,14 @@ constexpr std::expected<quorum_system, system_error> quorum_system::make(const e
     switch (pair.search()) {
         case detail::disjoint_pair::outcome::none: return system;
         case detail::disjoint_pair::outcome::unknown:
-            return std::unexpected(system_error{system_errc::too_complex, {}, {}});
+            return unexpected(system_error{system_errc::too_complex, {}, {}});
         case detail::disjoint_pair::outcome::found: break;
     }
-    return std::unexpected(system_error{system_errc::no_intersection, pair.read(), pair.write()});
+    return unexpected(system_error{system_errc::no_intersection, pair.read(), pair.write()});
 }
 
-constexpr std::expected<unsigned, expression_errc> resilience(const quorum_system& system,
-                                                              std::size_t effort) {
+constexpr expected<unsigned, expression_errc> resilience(const quorum_system& system,
+                                                         std::size_t effort) {
     const auto reads = resilience(system.reads(), effort);
     if (!reads.has_value()) return reads;
     const auto writes = resilience(system.writes(), effort);
@@ -240,4 +240,4 @@ constexpr std::expected<unsigned, expression_errc> resilience(const quorum_syste
     return std::min(*reads, *writes);
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -28,7 +28,7 @@
 #include <coterie/quorum/quorum_system.hpp>
 #include <coterie/quorum/strategy.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// What a search looks for: the objective, the workload and the limits.
 struct search_goal {
@@ -79,8 +79,8 @@ public:
     };
 
     /// Starts a search over these nodes. A system may use only some of them.
-    [[nodiscard]] static std::expected<search, search_errc> start(
-        const std::vector<std::string>& names, search_goal goal);
+    [[nodiscard]] static expected<search, search_errc> start(const std::vector<std::string>& names,
+                                                             search_goal goal);
 
     /// Tries one more expression. Returns: whether there are more.
     bool step();
@@ -201,17 +201,16 @@ inline std::vector<expression> canonical_expressions(const std::vector<std::stri
     return all;
 }
 
-inline std::expected<search, search_errc> search::start(const std::vector<std::string>& names,
-                                                        search_goal goal) {
-    if (names.empty()) return std::unexpected(search_errc::no_nodes);
-    if (names.size() > detail::max_search_nodes)
-        return std::unexpected(search_errc::too_many_nodes);
+inline expected<search, search_errc> search::start(const std::vector<std::string>& names,
+                                                   search_goal goal) {
+    if (names.empty()) return unexpected(search_errc::no_nodes);
+    if (names.size() > detail::max_search_nodes) return unexpected(search_errc::too_many_nodes);
     std::vector<std::string> sorted = names;
     std::ranges::sort(sorted);
     if (std::ranges::adjacent_find(sorted) != sorted.end())
-        return std::unexpected(search_errc::repeated_name);
+        return unexpected(search_errc::repeated_name);
     if (!goal.work.valid_for(static_cast<unsigned>(names.size())))
-        return std::unexpected(search_errc::invalid_workload);
+        return unexpected(search_errc::invalid_workload);
     const detail::expression_lister lister(names);
     std::vector<expression> candidates;
     for (std::size_t set = 1; set < std::size_t{1} << names.size(); ++set)
@@ -233,4 +232,4 @@ inline bool search::step() {
     return more;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -26,7 +26,7 @@
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/quorum_system.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// The capacities of a node for reads and writes, and its latency.
 ///
@@ -271,4 +271,4 @@ constexpr measures evaluate(const quorum_system& system, const workload& work,
     return sum;
 }
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -17,7 +17,7 @@
 
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::quorum {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// A type that says which sets of nodes are quorums.
 ///
@@ -165,4 +165,4 @@ private:
     node_set answers_;
 };
 
-}  // namespace coterie::inline v0::quorum
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
@@ -22,6 +21,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/wire.hpp>
@@ -41,7 +41,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// What a read does with replicas that are behind.
 enum class read_repair : std::uint8_t {
@@ -221,23 +221,22 @@ public:
 
     /// Reads a key. Returns: the number of the request, which its event `answered` repeats. Errors: not_sent.
     /// If the code of the key or the value throws, no request has begun, and `out` is as it was.
-    std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                                steady_time now, output& out) {
+    expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
+                                           steady_time now, output& out) {
         return begin_request(key, options.timeout, now, out,
                              [&](request& q) { return begin_read(q, nullptr, options, now, out); });
     }
     /// Reads a key for a client that has seen the value `seen`. The read waits for replicas that know no less.
-    std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out) {
+    expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                 const read_options& options, steady_time now,
+                                                 output& out) {
         return begin_request(key, options.timeout, now, out,
                              [&](request& q) { return begin_read(q, &seen, options, now, out); });
     }
     /// Writes a key. Returns: as `read`.
-    std::expected<std::uint64_t, not_sent> write(const Key& key,
-                                                 const typename Value::update& update,
-                                                 const write_options& options, steady_time now,
-                                                 output& out);
+    expected<std::uint64_t, not_sent> write(const Key& key, const typename Value::update& update,
+                                            const write_options& options, steady_time now,
+                                            output& out);
 
     /// Makes all later writes later than this time, unless it is so far ahead that some clock must be wrong.
     void observe(causality::hybrid_timestamp time) { clock_->observe(time); }
@@ -262,8 +261,8 @@ public:
     }
     /// As core/protocol.hpp asks.
     static void start(steady_time /*now*/, output& /*out*/) {}
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
     [[nodiscard]] coordinator_status status() const {
@@ -348,18 +347,17 @@ private:
     };
 
     template <class T>
-    std::expected<void, not_sent> check_payload(const Key& key, const T& x);
-    std::expected<std::uint64_t, not_sent> begin_read(request& q, const Value* seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out);
-    std::expected<std::uint64_t, not_sent> begin_write(request& q,
-                                                       const typename Value::update& update,
-                                                       const write_options& options,
-                                                       steady_time now, output& out);
+    expected<void, not_sent> check_payload(const Key& key, const T& x);
+    expected<std::uint64_t, not_sent> begin_read(request& q, const Value* seen,
+                                                 const read_options& options, steady_time now,
+                                                 output& out);
+    expected<std::uint64_t, not_sent> begin_write(request& q, const typename Value::update& update,
+                                                  const write_options& options, steady_time now,
+                                                  output& out);
     template <class Begin>
-    std::expected<std::uint64_t, not_sent> begin_request(const Key& key,
-                                                         std::chrono::nanoseconds timeout,
-                                                         steady_time now, output& out, Begin begin);
+    expected<std::uint64_t, not_sent> begin_request(const Key& key,
+                                                    std::chrono::nanoseconds timeout,
+                                                    steady_time now, output& out, Begin begin);
     request* open(const Key& key, std::chrono::nanoseconds timeout, steady_time now);
     void renumber(request& q, std::uint64_t place);
     void release(request& q);
@@ -368,7 +366,7 @@ private:
         release(q);
         clear(q);
     }
-    std::unexpected<not_sent> refuse(request& q, not_sent why);
+    unexpected<not_sent> refuse(request& q, not_sent why);
 
     unsigned add_node(request& q, std::uint32_t node) {
         q.nodes[q.size] = node;
@@ -397,12 +395,12 @@ private:
     [[nodiscard]] bool may_stamp(const request& q, steady_time now);
     void resume_writes(steady_time now, output& out);
     void resume_write(request& q, steady_time now, output& out);
-    std::expected<void, not_sent> send_write(request& q, const typename Value::update& update,
-                                             steady_time now, output& out);
+    expected<void, not_sent> send_write(request& q, const typename Value::update& update,
+                                        steady_time now, output& out);
     bool read_first(request& q, output& out);
     void advance_first_read(request& q, steady_time now, output& out);
-    std::expected<void, not_sent> make_write(request& q, const typename Value::update& update,
-                                             steady_time now, output& out);
+    expected<void, not_sent> make_write(request& q, const typename Value::update& update,
+                                        steady_time now, output& out);
     bool ask_for_update(request& q, output& out);
     void send_update(request& q, unsigned slot, output& out);
     void hint(request& q, unsigned slot, output& out);
@@ -465,4 +463,4 @@ private:
     coordinator_status counts_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

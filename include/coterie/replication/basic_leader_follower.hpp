@@ -7,7 +7,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +16,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/snapshot_transfer.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/detail/integrity.hpp>
@@ -28,7 +28,7 @@
 #include <coterie/replication/leader_follower_mistake.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Copies a log from a leader to followers. Use it by its name `leader_follower`.
 ///
@@ -48,7 +48,7 @@ public:
     using output = protocol_output<address, message, event, record, snapshot>;
     /// The result of a call that can be refused.
     template <class T>
-    using result = std::expected<T, error>;
+    using result = expected<T, error>;
     /// On a host, `append` also takes a timeout and a callback.
     template <class Front>
     using hosted_calls = leader_follower_calls<Front>;
@@ -226,8 +226,8 @@ private:
     };
 
     // Calls, epochs and the disk.
-    static std::unexpected<error> no(error e) noexcept { return std::unexpected(e); }
-    std::unexpected<error> refuse(error e) noexcept {
+    static unexpected<error> no(error e) noexcept { return unexpected(e); }
+    unexpected<error> refuse(error e) noexcept {
         ++refused_messages_;
         return no(e);
     }
@@ -363,4 +363,4 @@ private:
     std::uint64_t unreadable_snapshots_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,6 +20,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/status_text.hpp>
@@ -46,7 +46,7 @@
 #include <coterie/replication/value.hpp>
 #include <coterie/retry/dedup_window.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Times and limits of a replica.
 struct replica_options {
@@ -218,7 +218,7 @@ public:
     /// Takes the result of the first operation that was asked for and not yet answered.
     void done(store_result<Key, Value>& result, steady_time now, output& out);
     /// Takes the result of the sync that was asked for.
-    void synced(std::expected<void, store_errc> result, steady_time now, output& out);
+    void synced(expected<void, store_errc> result, steady_time now, output& out);
 
     /// Tells that a node is in reach again. It gets the keys that are held for it.
     void reach(const std::string& node, steady_time now) {
@@ -262,8 +262,8 @@ public:
     }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     [[nodiscard]] replica_status status() const;
@@ -487,4 +487,4 @@ private:
     replica_status counts_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,6 +15,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
@@ -32,7 +32,7 @@
 #include <coterie/replication/replicator_event.hpp>    // IWYU pragma: export
 #include <coterie/replication/replicator_options.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Keeps one CRDT on the nodes of a cluster, and on their disks.
 ///
@@ -88,9 +88,8 @@ public:
     /// Returns: the number that an event acknowledges.
     /// Errors: that of `change`; unreadable_value; update_in_progress if it is called from a `change`.
     template <class Change>
-    std::expected<std::uint64_t, crdt::crdt_errc> update(Change&& change,
-                                                         const update_options& options,
-                                                         steady_time now, output& out);
+    expected<std::uint64_t, crdt::crdt_errc> update(Change&& change, const update_options& options,
+                                                    steady_time now, output& out);
     /// Acknowledges an update once it is durable here, however many replicas it has asked for.
     void stop_waiting(std::uint64_t number, output& out);
     /// Ends the `catch_up_time` no later than at this time, for the sake of an update with a short timeout.
@@ -109,13 +108,13 @@ public:
     /// Takes the name of the node, its boot number and its limits.
     void run_on(const host_traits& host);
     /// See `recoverable_protocol`. Errors: a text that says why the bytes are no value of this type.
-    std::expected<void, std::string> restore(persist_token token, const snapshot& stored);
+    expected<void, std::string> restore(persist_token token, const snapshot& stored);
     /// \copydoc restore
-    std::expected<void, std::string> replay(persist_token token, const record& stored);
+    expected<void, std::string> replay(persist_token token, const record& stored);
     /// See `protocol`.
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const std::string& from, const message& m, steady_time now,
+                                  output& out);
     void tick(steady_time now, output& out);
     void persisted(persist_token token, steady_time /*now*/, output& /*out*/) { durable_ = token; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
@@ -155,7 +154,7 @@ private:
     }
 
     template <class Change>
-    std::expected<shared, crdt::crdt_errc> apply(Change& change);
+    expected<shared, crdt::crdt_errc> apply(Change& change);
     void add_to_batch(shared delta);
     void commit(steady_time now, output& out);
     void take_changes(output& out);
@@ -210,4 +209,4 @@ private:
     bool has_ticked_ = false;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +15,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/paxos.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/placement/hash_ring.hpp>
@@ -24,7 +24,7 @@
 #include <coterie/replication/ring_change.hpp>  // IWYU pragma: export
 #include <coterie/replication/ring_view.hpp>    // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The options of a `ring_manager`.
 struct ring_manager_options {
@@ -83,7 +83,7 @@ public:
     ///
     /// Errors: ring_fixed; change_in_progress, if `view()` has a change or this node proposes another one; node_missing,
     /// from a repeated call, which then withdraws the proposal.
-    std::expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
+    expected<void, error> propose_change(const placement::hash_ring& next, steady_time now);
     /// Proposes to abort the change of `view()`, until a view is chosen. Without a change it does nothing.
     void propose_abort(steady_time now);
     /// Stops proposing. Another node completes a proposal that it has accepted.
@@ -109,13 +109,13 @@ public:
     /// Takes the boot number, so that no two starts use the same ballot.
     void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
     /// As core/protocol.hpp asks.
-    std::expected<void, error> restore(persist_token token, const snapshot& stored);
-    std::expected<void, error> replay(persist_token token, const record& stored) {
+    expected<void, error> restore(persist_token token, const snapshot& stored);
+    expected<void, error> replay(persist_token token, const record& stored) {
         return restore(token, stored);
     }
     void start(steady_time now, output& out);
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out);
     void persisted(persist_token token, steady_time now, output& out);
     void met(const address& peer, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -145,8 +145,8 @@ private:
     void note_running(const std::string& node, bool is_same_cluster, steady_time now);
     void plan_round(steady_time at);
     void begin_round(steady_time now, output& out);
-    std::expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
-                                        output& out);
+    expected<void, error> on_paxos(const std::string& from, const message& m, steady_time now,
+                                   output& out);
     void announce(ring_view chosen, steady_time now, output& out);
     void on_request(const std::string& from, const message& m, steady_time now, output& out);
     void on_response(const std::string& from, const message& m, steady_time now, output& out);
@@ -192,4 +192,4 @@ private:
     ring_status counts_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -11,7 +11,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A wall clock of any type. A reference to a clock stays a reference.
 class any_wall_clock {
@@ -39,4 +39,4 @@ private:
 /// A hybrid logical clock on any wall clock.
 using hybrid_clock = causality::hybrid_logical_clock<any_wall_clock>;
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

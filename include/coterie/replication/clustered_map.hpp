@@ -17,13 +17,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
@@ -33,7 +33,7 @@
 #include <coterie/replication/replicated_map.hpp>  // IWYU pragma: export
 #include <coterie/replication/ring_manager.hpp>    // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The options of a `clustered_map`.
 struct clustered_map_options {
@@ -70,7 +70,7 @@ public:
     /// join later; the stored view and later views of other nodes take its place. `name` has 1 to 47 characters. A `swim`
     /// or a `split_brain_resolver` that the host runs as "members" is shared, and keeps its options. The event handlers
     /// of all protocols stay free for the program. Errors: host_errc. Requires: valid options.
-    [[nodiscard]] static std::expected<clustered_map, host_error> add(
+    [[nodiscard]] static expected<clustered_map, host_error> add(
         host& node, std::string_view name, const ring_view& first_ring,
         const clustered_map_options& options = {});
 
@@ -112,7 +112,7 @@ private:
     static constexpr std::chrono::milliseconds report_interval{200};
 
     explicit clustered_map(host& node) : node_(&node) {}
-    std::expected<void, host_error> follow_members(membership::swim_options options);
+    expected<void, host_error> follow_members(membership::swim_options options);
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -127,26 +127,26 @@ private:
 template <class Key, replicated_value Value>
 auto clustered_map<Key, Value>::add(host& node, std::string_view name, const ring_view& first_ring,
                                     const clustered_map_options& options)
-    -> std::expected<clustered_map, host_error> {
+    -> expected<clustered_map, host_error> {
     const replica_options copies = coterie::detail::checked(options).map.copies;
     if (name.empty() || name.size() > host::max_protocol_name - id_digits - 1)
-        return std::unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
+        return unexpected(host_error{host_errc::bad_name, "that of a clustered map 1 to 47"});
     clustered_map cluster(node);
     const ring_manager_options managing{.is_new_cluster = copies.is_new_cluster,
                                         .is_restored = copies.is_restored,
                                         .is_ring_fixed = options.is_ring_fixed};
     const auto ring =
         node.add(std::string(name) + " ring", ring_manager(node.name(), first_ring, managing));
-    if (!ring.has_value()) return std::unexpected(ring.error());
+    if (!ring.has_value()) return unexpected(ring.error());
     cluster.ring_ = *ring;
     map_type unstarted(node, cluster.view(), options.map, options.secret);
     unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
     // Nodes with different first rings must not meet, because the writes of one would miss the reads of the other.
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
-    if (!map.has_value()) return std::unexpected(map.error());
+    if (!map.has_value()) return unexpected(map.error());
     cluster.map_ = *map;
     if (auto added = cluster.follow_members(options.members); !added.has_value())
-        return std::unexpected(std::move(added).error());
+        return unexpected(std::move(added).error());
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
     // A call would start the map before the program has connected its store.
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
@@ -155,14 +155,14 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 
 /// Subscribes to the verdicts of the host's SWIM, and adds one if there is none.
 template <class Key, replicated_value Value>
-std::expected<void, host_error> clustered_map<Key, Value>::follow_members(
+expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
     for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
     const auto on_verdict = [map = map_](const std::string& name, bool is_up) {
         map->call([&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up, now); });
     };
     const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
-    if (!members.has_value()) return std::unexpected(members.error());
+    if (!members.has_value()) return unexpected(members.error());
     members_ = *members;
     return {};
 }
@@ -190,4 +190,4 @@ void clustered_map<Key, Value>::report_progress(std::uint64_t number) const {
     node_->after(report_interval, [*this, number] { report_progress(number); });
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -32,10 +32,10 @@
 #include <coterie/replication/impl/leaderless/coordinator_writes.hpp>      // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Carries out the reads and writes of clients on replicated keys. See basic_coordinator for its functions.
 template <class Key, replicated_value Value>
 using coordinator = basic_coordinator<Key, Value>;
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

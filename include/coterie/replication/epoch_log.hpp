@@ -14,16 +14,16 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/count_leading.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The greatest index and the greatest epoch of a log.
 inline constexpr std::uint64_t max_log_number = std::uint64_t{1} << 62;
@@ -227,7 +227,7 @@ inline void epoch_log::drop_until(std::uint64_t index) {
                       starts_.begin() + static_cast<std::ptrdiff_t>(known - most_starts));
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// The base, where epochs begin, the size of each entry, then the bytes of all. A zero announces the tag of an epoch.
 template <>
@@ -253,7 +253,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
         w.raw(x.bytes_);
     }
 
-    static std::expected<log, decode_error> decode(reader& r) {
+    static expected<log, decode_error> decode(reader& r) {
         log x;
         x.base_ = r.varint();
         if (x.base_ > coterie::replication::max_log_number) (void)r.fail(decode_errc::out_of_range);
@@ -278,7 +278,7 @@ struct coterie::codec<coterie::replication::epoch_log> {
         if (r.ok() && (!has_epochs || start < x.starts_.size()))
             (void)r.fail(decode_errc::invalid_value);
         if (!r.ok() || !r.count_memory(static_cast<std::size_t>(bytes), 1))
-            return std::unexpected(r.error());
+            return unexpected(r.error());
         const auto all = r.raw(static_cast<std::size_t>(bytes));
         x.bytes_.assign(all.begin(), all.end());
         return r.result(std::move(x));

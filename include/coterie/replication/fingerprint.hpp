@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The number of items in a set, and the sum of their keyed hashes.
 struct fingerprint {
@@ -30,4 +30,4 @@ struct fingerprint {
     friend constexpr bool operator==(const fingerprint&, const fingerprint&) = default;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -28,7 +28,7 @@
 #include <coterie/replication/fingerprint.hpp>
 #include <coterie/replication/item_position.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// An ordered set of items that knows the fingerprint of any range. A regular type, but without ==.
 ///
@@ -326,4 +326,4 @@ void fingerprint_tree<IdSize>::mend(detail::node_pool<Node>& pool, branch& paren
     }
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

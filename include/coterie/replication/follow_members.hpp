@@ -10,18 +10,18 @@
 // update of either is lost.
 
 #include <algorithm>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/swim_options.hpp>  // IWYU pragma: export
 #include <coterie/replication/detail/watch_members.hpp>
 #include <coterie/replication/replicator.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Makes each live member of the cluster a peer of a replicator, for the life of the host. Call it right after `add`.
 ///
@@ -29,8 +29,9 @@ namespace coterie::inline v0::replication {
 /// options. The peers that the replicator has already stay peers, and are that SWIM's contacts too.
 /// Errors: name_taken if another protocol is called "members". Requires: every member runs this replicator.
 template <class State>
-[[nodiscard]] std::expected<void, host_error> follow_members(
-    host& node, hosted<replicator<State>>& replica, membership::swim_options options = {}) {
+[[nodiscard]] expected<void, host_error> follow_members(host& node,
+                                                        hosted<replicator<State>>& replica,
+                                                        membership::swim_options options = {}) {
     const std::vector<std::string> listed = replica.protocol().peers();
     options.contacts.insert(options.contacts.end(), listed.begin(), listed.end());
     const auto on_verdict = [&replica, listed](const std::string& name, bool is_up) {
@@ -41,11 +42,11 @@ template <class State>
         }
     };
     const auto members = detail::watch_members(node, std::move(options), on_verdict);
-    if (!members.has_value()) return std::unexpected(members.error());
+    if (!members.has_value()) return unexpected(members.error());
     // This node is among the members, which tells the replicator to expect further peers.
     for (const membership::member member : **members)
         on_verdict(std::string(member.name()), is_up(member.state()));
     return {};
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

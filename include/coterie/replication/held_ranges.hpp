@@ -24,7 +24,7 @@
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/ring_view.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -438,4 +438,4 @@ inline std::optional<steady_time> held_ranges::current_as_of(std::uint64_t token
     return times[times.size() - others];
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

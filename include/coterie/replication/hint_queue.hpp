@@ -14,7 +14,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The keys that a replica holds for other nodes. Each turn of a node gives one key.
 ///
@@ -126,4 +126,4 @@ private:
     std::size_t bytes_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -15,7 +15,7 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A version of a key, as replicas compare it.
 template <std::size_t IdSize = 32>
@@ -101,4 +101,4 @@ namespace detail {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -6,17 +6,17 @@
 
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A value of a key of which only the latest write stays. An update is a new value, or nothing to delete the key.
 ///
@@ -62,7 +62,7 @@ private:
     crdt::lww_register<std::optional<T>> last_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// Its register.
 template <coterie::encodable_with_default T>
@@ -70,7 +70,7 @@ struct coterie::codec<coterie::replication::last_writer_wins<T>> {
     using value_type = replication::last_writer_wins<T>;
 
     static void encode(writer& w, const value_type& x) { encode_to(w, x.last_); }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.last_ = r.value<crdt::lww_register<std::optional<T>>>();
         return r.result(std::move(x));

@@ -12,7 +12,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// An estimate of the time that most of the latest answers took. A regular type.
 class latency_quantile {
@@ -47,4 +47,4 @@ private:
     std::int64_t estimate_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -12,20 +12,20 @@
 #include <algorithm>
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-/// An update of a CRDT, which a replica applies. It returns the delta, or a std::expected of the delta.
+/// An update of a CRDT, which a replica applies. It returns the delta, or a expected of the delta.
 template <class U, class State>
 concept lattice_update = std::regular<U> && requires(const U& u, State& s,
                                                      const causality::replica_id& me) { u(s, me); };
@@ -94,7 +94,7 @@ private:
     causality::hybrid_timestamp changed_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// The time of the latest change, and the state.
 template <coterie::encodable_with_default State, class Update>
@@ -105,7 +105,7 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
         encode_to(w, x.changed_);
         encode_to(w, x.state_);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.state_ = r.value<State>();

@@ -40,9 +40,9 @@
 #include <coterie/replication/impl/leader_follower/shipping.hpp>     // IWYU pragma: export
 #include <coterie/replication/impl/leader_follower/snapshots.hpp>    // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Copies a log from a leader to followers. See basic_leader_follower for its functions.
 using leader_follower = basic_leader_follower<>;
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,9 +15,10 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -27,7 +27,7 @@ class append_call : public coterie::detail::call_type<std::uint64_t, leader_foll
 public:
     explicit append_call(std::vector<std::byte> command) : command_(std::move(command)) {}
 
-    std::expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
+    expected<std::uint64_t, error> begin(auto& log, steady_time now, auto& out) {
         // The log has its own copy, so this one does not wait for the acknowledgement.
         const auto index = log.append(std::exchange(command_, {}), now, out);
         if (index.has_value()) return index_ = *index;
@@ -77,4 +77,4 @@ protected:
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -12,7 +12,7 @@
 
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Why a call or a message was refused. A refused command is in no log.
 enum class leader_follower_errc : std::uint8_t {
@@ -169,4 +169,4 @@ struct leader_follower_status {
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -7,14 +7,14 @@
 // version of its own: the leader's epoch, and the number of calls of `admit` in that epoch.
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The members of a cluster according to the leader of one epoch.
 struct shipping_members {
@@ -27,7 +27,7 @@ struct shipping_members {
     friend bool operator==(const shipping_members&, const shipping_members&) = default;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// The epoch, which is not 0, the admissions, and the list of names.
 template <>
@@ -39,7 +39,7 @@ struct coterie::codec<coterie::replication::shipping_members> {
         w.varint(x.admissions);
         codec<std::vector<std::string>>::encode(w, x.names);
     }
-    static std::expected<members, decode_error> decode(reader& r) {
+    static expected<members, decode_error> decode(reader& r) {
         members x;
         x.epoch = r.varint();
         if (x.epoch == 0) return r.fail(decode_errc::invalid_value);

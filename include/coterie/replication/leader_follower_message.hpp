@@ -5,17 +5,17 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_members.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The purpose of a message between a leader and a follower.
 enum class shipping_kind : std::uint8_t {
@@ -138,14 +138,14 @@ struct tagged_versions {
         return (x.*Log).origin().tag == 0 ? 1 : 2;
     }
     static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
-    static std::expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<T>::decode(r);
     }
 };
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// A kind, then the fields that this kind has. The top bit of the kind announces a tag, and the next bit members.
 template <>
@@ -167,7 +167,7 @@ struct coterie::codec<coterie::replication::shipping_message> {
         if (m.kind == kind::state) w.bytes(m.part);
         if (has_members) codec<members>::encode(w, m.members);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         const unsigned what = r.fixed<std::uint8_t>();
         const bool has_tag = what >= tagged;
@@ -247,7 +247,7 @@ struct coterie::versioned_codec<coterie::replication::shipping_message> {
         }
         codec<message>::encode(w, older);
     }
-    static std::expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    static expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<message>::decode(r);
     }
 };
@@ -260,7 +260,7 @@ struct coterie::codec<coterie::replication::shipping_record> {
         coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
-    static std::expected<record, decode_error> decode(reader& r) {
+    static expected<record, decode_error> decode(reader& r) {
         record x;
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.entries = r.value<coterie::replication::epoch_log>();
@@ -278,7 +278,7 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
         codec<coterie::replication::epoch_log>::encode(w, x.log);
         w.bytes(x.state);
     }
-    static std::expected<snapshot, decode_error> decode(reader& r) {
+    static expected<snapshot, decode_error> decode(reader& r) {
         snapshot x;
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.index = r.varint();

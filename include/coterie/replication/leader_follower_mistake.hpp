@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/deprecated.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // clang-format off
 /// Deprecated: selects nothing.
@@ -28,4 +28,4 @@ struct no_leader_follower_mistakes {
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

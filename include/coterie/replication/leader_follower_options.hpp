@@ -11,7 +11,7 @@
 
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The disks that a write must be on before it is acknowledged.
 enum class shipping_mode : std::uint8_t {
@@ -96,4 +96,4 @@ struct leader_follower_options {
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

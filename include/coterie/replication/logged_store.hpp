@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
@@ -24,7 +24,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A store of a replica: its keys are in memory, and its changes in a log.
 ///
@@ -36,38 +36,35 @@ class logged_store {
 public:
     /// Opens a store, or makes a new one. Errors: those of record_log::open; damaged, if a record is not of this store;
     /// unsupported_version, if the codec of a key or a value says so. A store that is refused is not changed.
-    static std::expected<logged_store, record_log_error> open(
-        Files& files, std::string directory, const record_log_options& options = {}) {
+    static expected<logged_store, record_log_error> open(Files& files, std::string directory,
+                                                         const record_log_options& options = {}) {
         record_log_options deferred = options;
         deferred.defer_repair = true;
         auto log = record_log<Files>::open(files, std::move(directory), deferred);
-        if (!log.has_value()) return std::unexpected(log.error());
+        if (!log.has_value()) return unexpected(log.error());
         logged_store store(*std::move(log));
-        if (const auto read = store.recover(); !read.has_value())
-            return std::unexpected(read.error());
+        if (const auto read = store.recover(); !read.has_value()) return unexpected(read.error());
         return store;
     }
 
     /// As `key_value_store` asks.
-    std::expected<bool, store_errc> get(std::uint64_t token, const Key& key,
-                                        stored<Value>& into) const {
+    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into) const {
         return all_.get(token, key, into);
     }
-    std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
-                                        const stored<Value>& what) {
+    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what) {
         batch_.push_back({token, key, what});
         return {};
     }
-    std::expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
+    expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
         batch_.push_back({token, key, std::nullopt});
         return {};
     }
-    std::expected<void, store_errc> set_mark(std::uint64_t n) {
+    expected<void, store_errc> set_mark(std::uint64_t n) {
         next_mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return all_.mark(); }
-    std::expected<void, store_errc> commit() {
+    expected<void, store_errc> commit() {
         // The batch is taken first, so that it does not join the next one if a key or a value throws.
         const std::vector<change> batch = std::exchange(batch_, {});
         const std::uint64_t new_mark = std::exchange(next_mark_, all_.mark());
@@ -82,11 +79,11 @@ public:
         return all_.set_mark(new_mark);
     }
     template <class Visit>
-    std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                         Visit&& visit) const {
+    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
+                                    Visit&& visit) const {
         return all_.scan(first, last, after, visit);
     }
-    std::expected<void, store_errc> sync() {
+    expected<void, store_errc> sync() {
         if (const auto done = log_.sync(); !done.has_value()) return code_of(done);
         if (logged_bytes_ < 2 * snapshot_bytes_ + least_log) return {};
         // A key or a value that has thrown will probably throw again, and must not fail every later sync.
@@ -112,11 +109,11 @@ private:
     explicit logged_store(record_log<Files> log) : log_(std::move(log)) {}
 
     template <class T>
-    static std::expected<void, store_errc> code_of(const std::expected<T, record_log_error>& r) {
+    static expected<void, store_errc> code_of(const expected<T, record_log_error>& r) {
         if (r.has_value()) return {};
-        if (can_repeat(r.error().code)) return std::unexpected(store_errc::no_space);
+        if (can_repeat(r.error().code)) return unexpected(store_errc::no_space);
         const bool is_large = r.error().code == record_log_errc::record_too_large;
-        return std::unexpected(is_large ? store_errc::too_large : store_errc::failed);
+        return unexpected(is_large ? store_errc::too_large : store_errc::failed);
     }
 
     static void encode(writer& w, const change& c) {
@@ -144,7 +141,7 @@ private:
     }
 
     /// Applies what some bytes say: a mark, and changes. Errors: damaged, unsupported_version.
-    std::expected<void, record_log_error> read(std::span<const std::byte> bytes) {
+    expected<void, record_log_error> read(std::span<const std::byte> bytes) {
         reader r(bytes, limits);
         next_mark_ = r.varint();
         (void)all_.set_mark(next_mark_);
@@ -154,13 +151,13 @@ private:
         }
         if (r.ok()) return {};
         const bool is_newer = r.error().code == decode_errc::unsupported_version;
-        return std::unexpected(record_log_error{
+        return unexpected(record_log_error{
             is_newer ? record_log_errc::unsupported_version : record_log_errc::damaged, "store"});
     }
-    std::expected<void, record_log_error> recover() {
+    expected<void, record_log_error> recover() {
         const auto snapshot = log_.read_snapshot();
-        if (!snapshot.has_value()) return std::unexpected(snapshot.error());
-        std::expected<void, record_log_error> decoded;
+        if (!snapshot.has_value()) return unexpected(snapshot.error());
+        expected<void, record_log_error> decoded;
         if (!snapshot->empty()) decoded = read(*snapshot);
         snapshot_bytes_ = snapshot->size();
         const auto replayed = log_.replay([&](std::uint64_t, std::span<const std::byte> record) {
@@ -171,7 +168,7 @@ private:
         if (!decoded.has_value()) return decoded;
         return replayed.has_value() ? log_.repair() : replayed;
     }
-    std::expected<void, record_log_error> write_all() {
+    expected<void, record_log_error> write_all() {
         if (const auto begun = log_.begin_snapshot(log_.next() - 1); !begun.has_value())
             return begun;
         record_.clear();
@@ -201,4 +198,4 @@ private:
     std::size_t snapshot_bytes_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -17,7 +17,7 @@
 #include <coterie/replication/request_error.hpp>  // IWYU pragma: export
 #include <coterie/replication/store_event.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The calls that `replicated_map<Key, Value>` has on a host.
 ///
@@ -73,4 +73,4 @@ protected:
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -5,19 +5,19 @@
 //
 //   map.write("sky", "blue", [](auto written) { if (!written) std::puts(describe(written.error())); });
 
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/detail/leaderless/map_call.hpp>
 #include <coterie/replication/map_calls.hpp>      // IWYU pragma: export
 #include <coterie/replication/request_error.hpp>  // IWYU pragma: export
 #include <coterie/replication/store_event.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The functions that `hosted<replicated_map<Key, Value>>` has beside those of every hosted protocol, and beside its calls with a timeout.
 ///
@@ -32,7 +32,7 @@ public:
     using map_calls<Hosted, Key, Value>::write;
 
     /// The value that was read or written, if enough replicas have responded.
-    using request_result = std::expected<Value, request_error>;
+    using request_result = expected<Value, request_error>;
 
     /// Reads a key, by default from a majority of its replicas.
     void read(const Key& key, callback<void(request_result)> done) {
@@ -68,7 +68,7 @@ private:
         auto pass_on = [done = std::move(done)](typename Call::result result) mutable {
             if (!done) return;
             if (result.has_value()) return done(*std::move(result));
-            done(std::unexpected(cause_of(result.error())));
+            done(unexpected(cause_of(result.error())));
         };
         static_cast<Hosted&>(*this).call_once(std::move(call), std::nullopt, std::move(pass_on));
     }
@@ -81,4 +81,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -5,14 +5,14 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <utility>
 
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A store of a replica in memory, which a restart empties.
 ///
@@ -21,15 +21,13 @@ template <class Key, class Value>
 class memory_store {
 public:
     /// As `key_value_store` asks.
-    std::expected<bool, store_errc> get(std::uint64_t token, const Key& key,
-                                        stored<Value>& into) const {
+    expected<bool, store_errc> get(std::uint64_t token, const Key& key, stored<Value>& into) const {
         const auto at = all_.find(place_ref{token, &key});
         if (at == all_.end()) return false;
         into = at->second;
         return true;
     }
-    std::expected<void, store_errc> put(std::uint64_t token, const Key& key,
-                                        const stored<Value>& what) {
+    expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what) {
         const auto at = all_.lower_bound(place_ref{token, &key});
         if (at != all_.end() && !order()(place_ref{token, &key}, at->first))
             at->second = stored<Value>(what);  // A copy that throws leaves the old value whole.
@@ -37,20 +35,20 @@ public:
             all_.emplace_hint(at, place(token, key), what);
         return {};
     }
-    std::expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
+    expected<void, store_errc> erase(std::uint64_t token, const Key& key) {
         if (const auto at = all_.find(place_ref{token, &key}); at != all_.end()) all_.erase(at);
         return {};
     }
-    std::expected<void, store_errc> set_mark(std::uint64_t n) {
+    expected<void, store_errc> set_mark(std::uint64_t n) {
         mark_ = n;
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
-    std::expected<void, store_errc> commit() { return {}; }
-    std::expected<void, store_errc> sync() { return {}; }
+    expected<void, store_errc> commit() { return {}; }
+    expected<void, store_errc> sync() { return {}; }
     template <class Visit>
-    std::expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
-                                         Visit&& visit) const {
+    expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
+                                    Visit&& visit) const {
         auto at = after != nullptr ? all_.upper_bound(place_ref{first, after})
                                    : all_.lower_bound(place_ref{first, nullptr});
         for (; at != all_.end() && at->first.first <= last; ++at)
@@ -90,4 +88,4 @@ private:
     std::uint64_t mark_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

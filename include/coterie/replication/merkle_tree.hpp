@@ -24,7 +24,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/replication/item_position.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A range of tokens, with its first and its last one.
 struct token_range {
@@ -98,4 +98,4 @@ private:
     std::vector<std::uint64_t> hashes_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -28,7 +28,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -39,6 +38,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
@@ -50,7 +50,7 @@
 #include <coterie/replication/reconcile_message.hpp>
 #include <coterie/replication/reconcile_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Finds the items that one of two replicas has and the other lacks. Satisfies `protocol`.
 ///
@@ -99,8 +99,8 @@ public:
     /// Begins to compare the items with tokens from `first` to `last` with those of a peer.
     /// Requires: first <= last; a range that goes over the end of the ring is two.
     /// Returns: the number of the reconciliation, which its events have. Errors: too_many.
-    std::expected<std::uint64_t, error> reconcile(const Address& peer, std::uint64_t first,
-                                                  std::uint64_t last, steady_time now, output& out);
+    expected<std::uint64_t, error> reconcile(const Address& peer, std::uint64_t first,
+                                             std::uint64_t last, steady_time now, output& out);
     /// Ends a reconciliation without further events.
     void cancel(std::uint64_t reconciliation) {
         std::erase_if(running_, [=](const session& s) { return s.id == reconciliation; });
@@ -126,8 +126,8 @@ public:
         if (running_.empty()) next_ = coterie::detail::start_number({}, boot_, now);
     }
     /// Answers a question, or takes in an answer. Errors: malformed, other_cluster.
-    std::expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                       output& out);
+    expected<void, error> receive(const Address& from, const message& m, steady_time now,
+                                  output& out);
     /// Repeats questions that are not answered, and goes on with what was too much at once.
     void tick(steady_time now, output& out);
     /// When that is to be done.
@@ -148,8 +148,8 @@ private:
     };
 
     static std::uint64_t hash_of_cluster(const hash_key& secret) noexcept;
-    [[nodiscard]] std::unexpected<error> refuse(error cause) noexcept;
-    std::expected<void, error> answer(const Address& from, const message& m, output& out);
+    [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
+    expected<void, error> answer(const Address& from, const message& m, output& out);
     void go_on(session& s, steady_time now, output& out);
     void send(session& s, steady_time now, output& out);
     void tell(session& s, reconcile_news what, std::vector<item>& items, output& out);
@@ -178,16 +178,16 @@ std::uint64_t range_reconciler<IdSize, Address>::hash_of_cluster(const hash_key&
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::unexpected<reconcile_errc> range_reconciler<IdSize, Address>::refuse(error cause) noexcept {
+unexpected<reconcile_errc> range_reconciler<IdSize, Address>::refuse(error cause) noexcept {
     ++(cause == error::malformed ? counts_.refused_malformed : counts_.refused_other_cluster);
-    return std::unexpected(cause);
+    return unexpected(cause);
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::expected<std::uint64_t, reconcile_errc> range_reconciler<IdSize, Address>::reconcile(
+expected<std::uint64_t, reconcile_errc> range_reconciler<IdSize, Address>::reconcile(
     const Address& peer, std::uint64_t first, std::uint64_t last, steady_time now, output& out) {
     COTERIE_ASSERT(first <= last);
-    if (running_.size() >= options_.max_running) return std::unexpected(error::too_many);
+    if (running_.size() >= options_.max_running) return unexpected(error::too_many);
     const std::uint64_t id = next_;
     running_.push_back({.id = id, .peer = peer, .differences = search(first, last), .due = now});
     go_on(running_.back(), now, out);
@@ -249,10 +249,10 @@ void range_reconciler<IdSize, Address>::end(session& s, reconcile_news how, outp
 }
 
 template <std::size_t IdSize, std::regular Address>
-std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(const Address& from,
-                                                                               const message& m,
-                                                                               steady_time now,
-                                                                               output& out) {
+expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(const Address& from,
+                                                                          const message& m,
+                                                                          steady_time now,
+                                                                          output& out) {
     if (!m.is_answer) return answer(from, m, out);
     const auto s = std::ranges::find_if(running_, [&](const session& x) {
         return x.question.number == m.number && m.number != 0 && x.peer == from;
@@ -274,9 +274,9 @@ std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::receive(c
 
 /// Describes what is here, as far as it fits.
 template <std::size_t IdSize, std::regular Address>
-std::expected<void, reconcile_errc> range_reconciler<IdSize, Address>::answer(const Address& from,
-                                                                              const message& m,
-                                                                              output& out) {
+expected<void, reconcile_errc> range_reconciler<IdSize, Address>::answer(const Address& from,
+                                                                         const message& m,
+                                                                         output& out) {
     using detail::reconcile_record;
     using detail::record_kind;
     if (m.cluster != cluster_) return refuse(error::other_cluster);
@@ -325,4 +325,4 @@ std::optional<steady_time> range_reconciler<IdSize, Address>::next_deadline() co
     return next;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -10,16 +10,16 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/item_position.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A question or an answer of a reconciliation. It is kept as the bytes that go to the network.
 struct reconcile_message {
@@ -143,7 +143,7 @@ template <class F>
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -163,7 +163,7 @@ struct coterie::codec<coterie::replication::reconcile_message> {
         }
         w.bytes(m.records);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m{.is_answer = r.boolean(), .number = r.fixed<std::uint64_t>()};
         if (m.is_answer) {
             m.done = r.varint();
@@ -173,7 +173,7 @@ struct coterie::codec<coterie::replication::reconcile_message> {
             m.last = r.fixed<std::uint64_t>();
         }
         const auto records = r.bytes();
-        if (!r.count_memory(records.size(), 1)) return std::unexpected(r.error());
+        if (!r.count_memory(records.size(), 1)) return unexpected(r.error());
         m.records.assign(records.begin(), records.end());
         return r.result(std::move(m));
     }

@@ -10,7 +10,7 @@
 
 #include <coterie/core/status_text.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Why a message was refused, or a reconciliation did not begin.
 enum class reconcile_errc : std::uint8_t {
@@ -112,4 +112,4 @@ inline void reconcile_status::append_to(std::string& out) const {
     append_field(out, "refused_other_cluster", refused_other_cluster);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

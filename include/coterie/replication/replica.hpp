@@ -28,10 +28,10 @@
 #include <coterie/replication/impl/leaderless/replica_views.hpp>         // IWYU pragma: export
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Holds the copies of keys on one node. See basic_replica for its functions.
 template <class Key, replicated_value Value>
 using replica = basic_replica<Key, Value>;
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

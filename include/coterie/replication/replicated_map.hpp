@@ -13,7 +13,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,6 +20,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/replication/coordinator.hpp>
@@ -35,7 +35,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Times and limits of a replicated map.
 struct replicated_map_options {
@@ -104,21 +104,20 @@ public:
                          options, node.wall_clock()) {}
 
     /// Reads or writes a key: see basic_coordinator.
-    std::expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
-                                                steady_time now, output& out) {
+    expected<std::uint64_t, not_sent> read(const Key& key, const read_options& options,
+                                           steady_time now, output& out) {
         return requests_.read(key, options, now, out);
     }
     /// \copydoc read
-    std::expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
-                                                      const read_options& options, steady_time now,
-                                                      output& out) {
+    expected<std::uint64_t, not_sent> read_since(const Key& key, const Value& seen,
+                                                 const read_options& options, steady_time now,
+                                                 output& out) {
         return requests_.read_since(key, seen, options, now, out);
     }
     /// \copydoc read
-    std::expected<std::uint64_t, not_sent> write(const Key& key,
-                                                 const typename Value::update& update,
-                                                 const write_options& options, steady_time now,
-                                                 output& out) {
+    expected<std::uint64_t, not_sent> write(const Key& key, const typename Value::update& update,
+                                            const write_options& options, steady_time now,
+                                            output& out) {
         return requests_.write(key, update, options, now, out);
     }
 
@@ -127,7 +126,7 @@ public:
         integrity_.guard([&] { copies_.done(result, now, out); });
     }
     /// \copydoc done
-    void synced(std::expected<void, store_errc> result, steady_time now, output& out) {
+    void synced(expected<void, store_errc> result, steady_time now, output& out) {
         integrity_.guard([&] { copies_.synced(result, now, out); });
     }
 
@@ -183,8 +182,8 @@ public:
         requests_.start(now, out);
         integrity_.guard([&] { copies_.start(now, out); });
     }
-    std::expected<void, error> receive(const address& from, const message& m, steady_time now,
-                                       output& out) {
+    expected<void, error> receive(const address& from, const message& m, steady_time now,
+                                  output& out) {
         return integrity_.guard([&] {
             // Both parts share one clock, and either may wait for it.
             if (m.is_about_clocks()) {
@@ -214,4 +213,4 @@ private:
     detail::integrity integrity_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

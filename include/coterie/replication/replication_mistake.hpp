@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/deprecated.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // clang-format off
 /// Deprecated: selects nothing.
@@ -28,4 +28,4 @@ struct no_mistakes {
     [[nodiscard]] static constexpr bool has(replication_mistake /*m*/) noexcept { return false; }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

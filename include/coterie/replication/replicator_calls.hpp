@@ -15,7 +15,7 @@
 #include <coterie/replication/replicator_event.hpp>
 #include <coterie/replication/replicator_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The calls that `replicator<State>` has on a host and on a handle.
 ///
@@ -92,4 +92,4 @@ private:
     [[nodiscard]] Hosted& self() noexcept { return static_cast<Hosted&>(*this); }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -10,7 +10,7 @@
 #include <coterie/core/status_text.hpp>
 #include <coterie/crdt/anti_entropy_status.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// An event of a replicator: a change of the value, or the acknowledgement of an update.
 template <class State>
@@ -46,4 +46,4 @@ struct replicator_status {
     friend bool operator==(const replicator_status&, const replicator_status&) = default;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

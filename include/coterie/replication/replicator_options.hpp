@@ -10,7 +10,7 @@
 
 #include <coterie/crdt/anti_entropy_options.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The options of a replicator. Most programs set only `peers`.
 struct replicator_options {
@@ -54,4 +54,4 @@ struct update_options {
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

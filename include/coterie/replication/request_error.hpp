@@ -10,7 +10,7 @@
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/store_event.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Why a read or a write has failed.
 struct request_error {
@@ -42,4 +42,4 @@ struct request_error {
     return e.refusal.has_value() ? describe(*e.refusal) : describe(e.result);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

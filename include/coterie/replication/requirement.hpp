@@ -11,7 +11,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The number of answers that a request needs from each set of nodes.
 ///
@@ -92,4 +92,4 @@ private:
     std::size_t size_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -17,7 +17,7 @@
 #include <coterie/replication/ring_change.hpp>  // IWYU pragma: export
 #include <coterie/replication/ring_view.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -130,4 +130,4 @@ public:
 };
 // NOLINTEND(bugprone-crtp-constructor-accessibility)
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

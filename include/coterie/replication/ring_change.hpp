@@ -9,7 +9,7 @@
 #include <coterie/core/status_text.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Why a change of the ring has failed, or a message was refused.
 enum class ring_errc : std::uint8_t {
@@ -106,4 +106,4 @@ struct ring_status {
     }
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

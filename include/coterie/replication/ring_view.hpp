@@ -19,7 +19,7 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The ring of a cluster, and the next one while the ring changes. A regular type.
 class ring_view {
@@ -77,4 +77,4 @@ private:
     std::uint64_t number_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -12,17 +12,17 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>  // IWYU pragma: export
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/ring_view.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 inline void encode_ring(writer& w, const placement::hash_ring& ring) {
     w.varint(ring.options().copies);
@@ -47,12 +47,12 @@ inline bool count_points(reader& r, const std::vector<placement::node>& nodes,
     return r.count_memory(static_cast<std::size_t>(points), 24 + 4 * std::size_t{options.copies});
 }
 
-inline std::expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
+inline expected<placement::hash_ring, decode_error> decode_ring(reader& r) {
     const placement::ring_options options{
         .copies = r.value<std::uint32_t>(), .points = r.value<std::uint32_t>(), .seed = r.varint()};
     constexpr std::size_t smallest_node = 12;
     const std::size_t count = r.count(smallest_node);
-    if (!r.count_memory(count, sizeof(placement::node))) return std::unexpected(r.error());
+    if (!r.count_memory(count, sizeof(placement::node))) return unexpected(r.error());
     std::vector<placement::node> nodes(count);
     for (placement::node& n : nodes) {
         n.name = r.string();
@@ -60,7 +60,7 @@ inline std::expected<placement::hash_ring, decode_error> decode_ring(reader& r) 
         n.zone = r.string();
         n.rack = r.string();
     }
-    if (!r.ok() || !count_points(r, nodes, options)) return std::unexpected(r.error());
+    if (!r.ok() || !count_points(r, nodes, options)) return unexpected(r.error());
     // Each ring has one encoding.
     if (!std::ranges::is_sorted(nodes, {}, &placement::node::name))
         return r.fail(decode_errc::invalid_value);
@@ -77,33 +77,33 @@ inline void encode_view(writer& w, const ring_view& view) {
     if (view.next() != nullptr) encode_ring(w, *view.next());
 }
 
-inline std::expected<ring_view, decode_error> decode_view(reader& r) {
+inline expected<ring_view, decode_error> decode_view(reader& r) {
     if (r.version(1) == 0 && r.ok()) return r.fail(decode_errc::unsupported_version);
     const std::uint64_t settled = r.varint();
     auto now = decode_ring(r);
-    if (!now.has_value()) return std::unexpected(now.error());
+    if (!now.has_value()) return unexpected(now.error());
     ring_view view(*std::move(now), settled);
     if (!r.boolean()) return r.result(std::move(view));
     auto next = decode_ring(r);
-    if (!next.has_value()) return std::unexpected(next.error());
+    if (!next.has_value()) return unexpected(next.error());
     if (settled == std::numeric_limits<std::uint64_t>::max())
         return r.fail(decode_errc::invalid_value);
     view.begin_change(*std::move(next));
     return view;
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// A version, the settled number, the ring, and optionally the next ring. The specialisation is partial, so that a
 /// program's own one takes precedence.
 template <std::same_as<replication::ring_view> View>
 struct codec<View> {
     static void encode(writer& w, const View& view) { replication::detail::encode_view(w, view); }
-    static std::expected<View, decode_error> decode(reader& r) {
+    static expected<View, decode_error> decode(reader& r) {
         return replication::detail::decode_view(r);
     }
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

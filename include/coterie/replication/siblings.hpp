@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -18,11 +17,12 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// A write to a key with `siblings`: a value, and what the client has read.
 template <class T>
@@ -92,7 +92,7 @@ private:
     causality::hybrid_timestamp changed_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// The context and the value.
 template <coterie::encodable_with_default T>
@@ -103,7 +103,7 @@ struct coterie::codec<coterie::replication::sibling_update<T>> {
         encode_to(w, x.seen);
         encode_to(w, x.value);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.seen = r.value<causality::version_vector<>>();
         x.value = r.value<std::optional<T>>();
@@ -120,7 +120,7 @@ struct coterie::codec<coterie::replication::siblings<T>> {
         encode_to(w, x.changed_);
         encode_to(w, x.set_);
     }
-    static std::expected<value_type, decode_error> decode(reader& r) {
+    static expected<value_type, decode_error> decode(reader& r) {
         value_type x;
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.set_ = r.value<causality::dotted_version_vector_set<T>>();

@@ -11,19 +11,19 @@
 // If the store throws, the operation or the sync ends with store_errc::failed. Then the exception goes on to the host.
 
 #include <cstdint>
-#include <expected>
 #include <utility>
 #include <variant>
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/replication/detail/leaderless/event_dispatcher.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Connects a replicated map on a host with its store, which it owns. Thread safety: that of the host.
 template <class Map, class Store>
@@ -56,7 +56,7 @@ public:
 private:
     void perform(const operation& o) {
         const auto fail = [this] {
-            result_.outcome = std::unexpected(store_errc::failed);
+            result_.outcome = unexpected(store_errc::failed);
             report_result();
         };
         coterie::detail::on_exception(
@@ -79,9 +79,9 @@ private:
                                                   [&] { fail_sync(number); }));
     }
     void fail_sync(std::uint64_t number) {
-        if (number == ended_syncs_) report_sync(std::unexpected(store_errc::failed));
+        if (number == ended_syncs_) report_sync(unexpected(store_errc::failed));
     }
-    void report_sync(std::expected<void, store_errc> done) {
+    void report_sync(expected<void, store_errc> done) {
         ++ended_syncs_;
         map_->call([&](Map& m, steady_time now, auto& out) { m.synced(done, now, out); });
     }
@@ -94,4 +94,4 @@ private:
     callback<void(callback<void()>)> wait_for_sync_;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -15,7 +15,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The name of a node, and the settings that all nodes share.
 template <class Key>
@@ -112,4 +112,4 @@ enum class store_message_errc : std::uint8_t {
     return "unknown error of a store message";
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

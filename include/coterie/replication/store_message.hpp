@@ -5,19 +5,19 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/reconcile_message.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The answers that a write asks for.
 struct wanted_answers {
@@ -230,7 +230,7 @@ struct store_message {
     friend bool operator==(const store_message&, const store_message&) = default;
 };
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
 
 /// The numbers, the kind in one byte, and the fields of that kind.
 template <coterie::encodable_with_default Key, coterie::replication::replicated_value Value>
@@ -288,7 +288,7 @@ struct coterie::codec<coterie::replication::store_message<Key, Value>> {
         }
     }
 
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         using namespace replication;
         message m;
         m.request = r.varint();
@@ -371,7 +371,7 @@ struct coterie::versioned_codec<coterie::replication::store_message<Key, Value>>
     static void encode(writer& w, const message& m, std::uint8_t /*version*/) {
         codec<message>::encode(w, m);
     }
-    static std::expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
+    static expected<message, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<message>::decode(r);
     }
 };

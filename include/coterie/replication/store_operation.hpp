@@ -10,19 +10,19 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/detail/leaderless/key_hash.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The value that a store holds for a key, with its bookkeeping.
 template <class Value>
@@ -82,14 +82,14 @@ template <class S, class Key, class Value>
 concept key_value_store =
     requires(S& s, std::uint64_t token, const Key& key, const Key* after, stored<Value>& into,
              bool (&visit)(std::uint64_t, const Key&, const Value&)) {
-        { s.get(token, key, into) } -> std::same_as<std::expected<bool, store_errc>>;
-        { s.put(token, key, into) } -> std::same_as<std::expected<void, store_errc>>;
-        { s.erase(token, key) } -> std::same_as<std::expected<void, store_errc>>;
-        { s.set_mark(token) } -> std::same_as<std::expected<void, store_errc>>;
+        { s.get(token, key, into) } -> std::same_as<expected<bool, store_errc>>;
+        { s.put(token, key, into) } -> std::same_as<expected<void, store_errc>>;
+        { s.erase(token, key) } -> std::same_as<expected<void, store_errc>>;
+        { s.set_mark(token) } -> std::same_as<expected<void, store_errc>>;
         { s.mark() } -> std::same_as<std::uint64_t>;
-        { s.commit() } -> std::same_as<std::expected<void, store_errc>>;
-        { s.scan(token, token, after, visit) } -> std::same_as<std::expected<void, store_errc>>;
-        { s.sync() } -> std::same_as<std::expected<void, store_errc>>;
+        { s.commit() } -> std::same_as<expected<void, store_errc>>;
+        { s.scan(token, token, after, visit) } -> std::same_as<expected<void, store_errc>>;
+        { s.sync() } -> std::same_as<expected<void, store_errc>>;
     };
 
 /// The kind of an operation on a store.
@@ -146,7 +146,7 @@ struct store_operation {
 template <class Key, replicated_value Value>
 struct store_result {
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
-    std::expected<void, store_errc> outcome{};
+    expected<void, store_errc> outcome{};
     /// For a read or a merge, the present value. For an update, a value that makes the same change elsewhere.
     Value value{};
     /// The fingerprint of the key with its old value, and with its new one; 0: there was none.
@@ -205,11 +205,11 @@ bool can_travel(const Value& value, const store_operation<Key, Value>& o,
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
-                                       const hash_key& secret, store_result<Key, Value>& result) {
+expected<void, store_errc> change(Store& store, const store_operation<Key, Value>& o,
+                                  const hash_key& secret, store_result<Key, Value>& result) {
     stored<Value> now;
     const auto found = store.get(o.token, o.key, now);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     result.before = result.after = fingerprint_of(secret, o.key, now.value);
     const bool is_update = o.action == store_action::update;
     // Some replicas forget a deletion earlier than others. It must not take along what has been made without it.
@@ -244,17 +244,17 @@ std::expected<void, store_errc> change(Store& store, const store_operation<Key, 
     // A value that has just arrived in one message needs no check.
     if ((is_update || o.may_outgrow || !(now.value <= o.value)) &&
         !can_travel(now.value, o, result))
-        return std::unexpected(store_errc::too_large);
+        return unexpected(store_errc::too_large);
     if (const auto done = store.put(o.token, o.key, now); !done.has_value()) return done;
     return store.commit();
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> forget(Store& store, const store_operation<Key, Value>& o,
-                                       const hash_key& secret, store_result<Key, Value>& result) {
+expected<void, store_errc> forget(Store& store, const store_operation<Key, Value>& o,
+                                  const hash_key& secret, store_result<Key, Value>& result) {
     stored<Value> now;
     const auto found = store.get(o.token, o.key, now);
-    if (!found.has_value()) return std::unexpected(found.error());
+    if (!found.has_value()) return unexpected(found.error());
     if (!*found) return {};
     result.before = result.after = fingerprint_of(secret, o.key, now.value);
     if (!(now.value <= o.value)) return {};
@@ -274,8 +274,8 @@ void collect(stored_entry<Key, Value> e, const decode_limits& limits,
 }
 
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
-                                           store_result<Key, Value>& result) {
+expected<void, store_errc> scan_range(Store& store, const store_operation<Key, Value>& o,
+                                      store_result<Key, Value>& result) {
     std::vector<std::byte> payload;
     bool is_full = false;
     return store.scan(o.token, o.last, o.is_after_key ? &o.key : nullptr,
@@ -294,8 +294,8 @@ std::expected<void, store_errc> scan_range(Store& store, const store_operation<K
 
 /// A token that fails, or that would make the result too large for a message, is left for an operation of its own.
 template <class Key, replicated_value Value, class Store>
-std::expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
-                                            store_result<Key, Value>& result) {
+expected<void, store_errc> scan_tokens(Store& store, const store_operation<Key, Value>& o,
+                                       store_result<Key, Value>& result) {
     std::vector<std::byte> payload;
     for (const std::uint64_t wanted : o.tokens) {
         const std::size_t entries = result.entries.size(), bytes = result.bytes;
@@ -357,8 +357,8 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
             result.value =
                 detail::is_deleted_before(now.value, o.forgotten) ? Value() : std::move(now.value);
             result.is_held = now.is_held;
-            result.outcome = found.has_value() ? std::expected<void, store_errc>()
-                                               : std::unexpected(found.error());
+            result.outcome =
+                found.has_value() ? expected<void, store_errc>() : unexpected(found.error());
             break;
         }
         case store_action::merge:
@@ -381,4 +381,4 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
     if (o.drops_damaged && has_failed) result.damaged = detail::drop_damaged(store);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -20,7 +20,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The writer and the time of a change. No other change has the same.
 struct write_stamp {
@@ -104,4 +104,4 @@ template <replicated_value V>
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -24,7 +24,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/call_window.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Options of an adaptive_throttle. `k` is the number of requests that the server sees for each one that it accepts.
 /// `window` is the time over which requests are counted. Requires: k >= 1.
@@ -273,4 +273,4 @@ using cubic_throttle = detail::basic_cubic_throttle<detail::single_owner>;
 /// A short lock protects it, and nothing waits inside the lock.
 using shared_cubic_throttle = detail::basic_cubic_throttle<detail::shared_by_threads>;
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

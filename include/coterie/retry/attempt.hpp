@@ -14,7 +14,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// What an operation is told: the number of the attempt and the deadline.
 ///
@@ -82,4 +82,4 @@ struct retry_environment {
     Observer& observer = detail::nobody;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -24,7 +24,7 @@
 #include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The default `base` and `cap` of a backoff: each follows the other one.
 ///
@@ -370,4 +370,4 @@ constexpr std::chrono::nanoseconds decorrelated_jitter::next(state_type& state, 
     return state.previous;
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -9,7 +9,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// What an idempotency table knows of one call.
 ///
@@ -49,4 +49,4 @@ struct call_ledger {
     friend constexpr bool operator==(const call_ledger&, const call_ledger&) = default;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

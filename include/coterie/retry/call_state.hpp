@@ -13,12 +13,12 @@
 
 #include <cstdint>
 #include <exception>
-#include <expected>
 #include <optional>
 #include <tuple>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/deadline.hpp>
@@ -27,7 +27,7 @@
 #include <coterie/retry/gate_outcome.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -102,8 +102,8 @@ public:
 
     /// Reports that the attempt failed. Returns: when to call begin_attempt(), or why the call has ended.
     template <class E>
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_error(const E& error,
-                                                                             const failure& f) {
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
+                                                                        const failure& f) {
         if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
@@ -180,7 +180,7 @@ private:
     }
 
     /// Returns whether the call goes on.
-    constexpr bool keep_reason(const std::expected<steady_time, stop_reason>& next) noexcept {
+    constexpr bool keep_reason(const expected<steady_time, stop_reason>& next) noexcept {
         if (!next.has_value()) reason_ = next.error();
         return next.has_value();
     }
@@ -193,8 +193,8 @@ private:
         return !refused_by_;
     }
 
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> next_step() const noexcept {
-        if (has_ended()) return std::unexpected(reason_.value_or(stop_reason::cancelled));
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> next_step() const noexcept {
+        if (has_ended()) return unexpected(reason_.value_or(stop_reason::cancelled));
         return retry_at_;
     }
 
@@ -232,4 +232,4 @@ private:
     bool is_outcome_unknown_ = false;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -15,7 +15,7 @@
 #include <coterie/retry/call_record.hpp>
 #include <coterie/retry/detail/recency_list.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// A record in a call_store, and its key.
 ///
@@ -31,7 +31,7 @@ struct stored_call {
 /// It finds records by key, and has two queues: calls in flight, and calls that are over. A store that outlives its
 /// table must be a ledger_store too.
 ///
-/// A write that can fail returns a std::expected, a std::error_code, a std::errc or a status with `ok()`, and changes nothing if it
+/// A write that can fail returns a expected, a std::error_code, a std::errc or a status with `ok()`, and changes nothing if it
 /// fails. If a write returns anything else, such as a bool or a number, the table reads back what it wrote.
 template <class S, class Key, class Result>
 concept call_store = requires(S& s, const Key& key, call_record<Result> record, bool is_over) {
@@ -123,4 +123,4 @@ private:
     call_ledger ledger_;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

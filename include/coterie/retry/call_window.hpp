@@ -17,7 +17,7 @@
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/sharing.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Counts the last `calls` calls. Requires: 1 <= calls <= 10^6.
 struct count_window {
@@ -311,4 +311,4 @@ time_slices<Sharing> window_for(const time_window&);
 template <class W>
 concept call_window = requires(const W& w) { detail::window_for<detail::single_owner>(w); };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -17,17 +17,17 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/share.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/detail/probe_slots.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Options of a breaker: when it opens, and for how long.
 ///
@@ -140,13 +140,12 @@ public:
     basic_circuit_breaker& operator=(const basic_circuit_breaker&) = delete;
 
     /// Asks for a permit to make a call. Errors: open, probes_away. Complexity of a refusal: one or two loads.
-    [[nodiscard]] std::expected<breaker_permit, breaker_errc> try_acquire(
-        steady_time now) noexcept {
+    [[nodiscard]] expected<breaker_permit, breaker_errc> try_acquire(steady_time now) noexcept {
         const std::uint64_t word = word_.load(std::memory_order_acquire);
         if (state_of(word) == breaker_state::closed) {
             return breaker_permit{generation_of(word), 0, now, 0};
         }
-        if (const auto why = refuses(word, now)) return std::unexpected(*why);
+        if (const auto why = refuses(word, now)) return unexpected(*why);
         return try_probe(now);
     }
 
@@ -234,7 +233,7 @@ private:
     void open(steady_time now) noexcept;
     void settle(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
     void settle_probe(const breaker_permit& p, steady_time now, bool has_failed) noexcept;
-    std::expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
+    expected<breaker_permit, breaker_errc> try_probe(steady_time now) noexcept;
     bool is_too_bad(const call_tally& t, std::uint32_t of) const noexcept;
 
     breaker_options<Window> options_;
@@ -344,15 +343,15 @@ void basic_circuit_breaker<Window, Sharing, Changes>::settle_probe(const breaker
 }
 
 template <call_window Window, class Sharing, class Changes>
-std::expected<breaker_permit, breaker_errc>
-basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noexcept {
-    return locked([&]() -> std::expected<breaker_permit, breaker_errc> {
+expected<breaker_permit, breaker_errc> basic_circuit_breaker<Window, Sharing, Changes>::try_probe(
+    steady_time now) noexcept {
+    return locked([&]() -> expected<breaker_permit, breaker_errc> {
         std::uint64_t word = word_.load(std::memory_order_relaxed);
         // Meanwhile another thread's probe may have closed it.
         if (state_of(word) == breaker_state::closed) {
             return breaker_permit{generation_of(word), 0, now, 0};
         }
-        if (const auto why = refuses(word, now)) return std::unexpected(*why);
+        if (const auto why = refuses(word, now)) return unexpected(*why);
         probe_slots& probes = probes_.write();
         if (state_of(word) == breaker_state::open) {
             probes.clear();
@@ -363,7 +362,7 @@ basic_circuit_breaker<Window, Sharing, Changes>::try_probe(steady_time now) noex
         const auto slot = probes.try_lease(now, options_.probe_lease, options_.half_open_calls);
         if (!slot) {
             refuse_until(probes.earliest_end(now, options_.half_open_calls));
-            return std::unexpected(breaker_errc::probes_away);
+            return unexpected(breaker_errc::probes_away);
         }
         return breaker_permit{generation_of(word), probes.lease_of(*slot), now, *slot};
     });
@@ -381,4 +380,4 @@ void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_perm
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -14,7 +14,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -90,4 +90,4 @@ inline bool detail::basic_concurrency_budget<Sharing>::try_retry(steady_time, er
     }
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -20,7 +20,7 @@
 #include <coterie/core/detail/share.hpp>
 #include <coterie/core/detail/sharing.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Options of a concurrency_limit: the first, smallest and largest limit.
 ///
@@ -161,4 +161,4 @@ inline void detail::basic_concurrency_limit<Sharing>::on_overload() noexcept {
     });
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

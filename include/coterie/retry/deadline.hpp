@@ -13,7 +13,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The time by which a call must have ended.
 ///
@@ -60,4 +60,4 @@ private:
     steady_time at_ = steady_time::max();
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The content of a dedup window, as ages of keys.
 ///
@@ -31,4 +31,4 @@ struct dedup_snapshot {
     friend bool operator==(const dedup_snapshot&, const dedup_snapshot&) = default;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

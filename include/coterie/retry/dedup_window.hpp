@@ -26,7 +26,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/retry/dedup_snapshot.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Options of a dedup_window: how long, and how many keys it remembers.
 ///
@@ -162,4 +162,4 @@ private:
     steady_time forgotten_until_ = steady_time::min();
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The class of a failure. Your program says which status code belongs to which class.
 enum class error_class : std::uint8_t {
@@ -75,4 +75,4 @@ enum class stop_reason : std::uint8_t {
     return "not a stop reason";
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

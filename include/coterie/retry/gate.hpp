@@ -17,7 +17,7 @@
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/gate_outcome.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Makes a gate of a circuit breaker, for one thread or for many.
 template <class Breaker>
@@ -98,4 +98,4 @@ struct concurrency_gate {
     }
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -12,7 +12,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/error.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The kinds of gates, in the order in which a call passes them.
 enum class gate_kind : std::uint8_t {
@@ -78,4 +78,4 @@ struct gate_error {
     return gate_outcome::nothing;
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

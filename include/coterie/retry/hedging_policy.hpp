@@ -28,7 +28,7 @@
 #include <coterie/retry/detail/spread.hpp>
 #include <coterie/retry/error.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Options of hedging: the delay before the next copy, and the most copies.
 ///
@@ -249,4 +249,4 @@ bool hedge_state::on_failure(steady_time now, error_class e,
     return !is_lost();
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -24,18 +24,18 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/call_record.hpp>
 #include <coterie/retry/call_store.hpp>  // IWYU pragma: export
 #include <coterie/retry/detail/store_writer.hpp>
 #include <coterie/retry/detail/table_time.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// What to do with a call that has arrived.
 enum class claim_verdict : std::uint8_t {
@@ -177,21 +177,18 @@ public:
     /// Reports the result of a call. Errors: fenced, store_failed.
     ///
     /// A lease that has ended does no harm, unless somebody else has taken the call.
-    [[nodiscard]] std::expected<void, idempotency_errc> complete(const Key& key,
-                                                                 std::uint64_t token, Result result,
-                                                                 steady_time now);
+    [[nodiscard]] expected<void, idempotency_errc> complete(const Key& key, std::uint64_t token,
+                                                            Result result, steady_time now);
 
     /// Reports that a call is still running. Returns: the new end of the lease. Errors: fenced, store_failed.
-    [[nodiscard]] std::expected<steady_time, idempotency_errc> renew(const Key& key,
-                                                                     std::uint64_t token,
-                                                                     steady_time now);
+    [[nodiscard]] expected<steady_time, idempotency_errc> renew(const Key& key, std::uint64_t token,
+                                                                steady_time now);
 
     /// Reports that a call was not run and left nothing behind. Errors: fenced, store_failed.
     ///
     /// The next request may run it, also with other parameters, as long as the table has room to remember this.
     /// Otherwise the call is expired.
-    [[nodiscard]] std::expected<void, idempotency_errc> abandon(const Key& key,
-                                                                std::uint64_t token);
+    [[nodiscard]] expected<void, idempotency_errc> abandon(const Key& key, std::uint64_t token);
 
     /// Returns the number of calls that the table remembers.
     [[nodiscard]] std::size_t size() const noexcept { return store_.size(); }
@@ -203,7 +200,7 @@ public:
     [[nodiscard]] const auto& store_error() const noexcept { return writer_.last_error(); }
 
 private:
-    using outcome = std::expected<void, idempotency_errc>;
+    using outcome = expected<void, idempotency_errc>;
 
     static constexpr claim failed_claim() noexcept {
         return {.verdict = claim_verdict::full, .has_store_failed = true};
@@ -312,34 +309,34 @@ const call_record<Result>* idempotency_table<Key, Result, Store>::running(const 
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::complete(
+expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::complete(
     const Key& key, std::uint64_t token, Result result, steady_time now) {
     advance(now);
     const auto* const record = running(key, token);
-    if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
+    if (record == nullptr) return unexpected(idempotency_errc::fenced);
     return put(key, {record->fingerprint, token, stamp(record->since), after(options_.remember_for),
                      std::move(result)});
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-std::expected<steady_time, idempotency_errc> idempotency_table<Key, Result, Store>::renew(
+expected<steady_time, idempotency_errc> idempotency_table<Key, Result, Store>::renew(
     const Key& key, std::uint64_t token, steady_time now) {
     advance(now);
     const auto* const record = running(key, token);
-    if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
+    if (record == nullptr) return unexpected(idempotency_errc::fenced);
     const steady_time until = after(options_.lease);
     const auto stored =
         put(key, {record->fingerprint, token, stamp(record->since), until, std::nullopt});
-    if (!stored) return std::unexpected(stored.error());
+    if (!stored) return unexpected(stored.error());
     return on_clock(until);
 }
 
 /// What was given up stays known: an absent key may be one that was run and forgotten.
 template <class Key, class Result, call_store<Key, Result> Store>
-std::expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::abandon(
+expected<void, idempotency_errc> idempotency_table<Key, Result, Store>::abandon(
     const Key& key, std::uint64_t token) {
     const auto* const record = running(key, token);
-    if (record == nullptr) return std::unexpected(idempotency_errc::fenced);
+    if (record == nullptr) return unexpected(idempotency_errc::fenced);
     if constexpr (ledger_store<Store>) {
         return put(key, {record->fingerprint, token, stamp(record->since),
                          after(options_.remember_for), std::nullopt, true});
@@ -352,13 +349,13 @@ template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::put(const Key& key, call_record<Result> record)
     -> outcome {
     if (writer_.put(store_, ledger_, key, std::move(record))) return {};
-    return std::unexpected(idempotency_errc::store_failed);
+    return unexpected(idempotency_errc::store_failed);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::erase(const Key& key) -> outcome {
     if (writer_.erase(store_, ledger_, key)) return {};
-    return std::unexpected(idempotency_errc::store_failed);
+    return unexpected(idempotency_errc::store_failed);
 }
 
 /// Forgets what was over long ago.
@@ -404,4 +401,4 @@ auto idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
     return erase(key);
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

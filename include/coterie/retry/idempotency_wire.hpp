@@ -9,11 +9,11 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/call_record.hpp>
 
@@ -35,7 +35,7 @@ struct coterie::codec<coterie::retry::call_record<Result>> {
         w.boolean(x.was_abandoned);
     }
     /// Errors: invalid_value if a call was given up and has a result; unsupported_version.
-    static constexpr std::expected<retry::call_record<Result>, decode_error> decode(reader& r) {
+    static constexpr expected<retry::call_record<Result>, decode_error> decode(reader& r) {
         if (r.version(1) == 1) return r.result(read_fields(r, true));
         for (search layouts(r);;) {
             const bool has_since = search::layout(r) == wire_release::commit_ec43dc4;
@@ -78,7 +78,7 @@ struct coterie::codec<coterie::retry::call_ledger> {
         w.svarint(x.latest.time_since_epoch().count());
         w.varint(x.last_token);
     }
-    static constexpr std::expected<retry::call_ledger, decode_error> decode(reader& r) {
+    static constexpr expected<retry::call_ledger, decode_error> decode(reader& r) {
         retry::call_ledger x;
         (void)r.version(0);
         x.horizon = steady_time(std::chrono::nanoseconds(r.svarint()));

@@ -17,19 +17,19 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/detail/bucket_table.hpp>
 #include <coterie/retry/detail/token_meter.hpp>
 #include <coterie/retry/token_bucket.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Options of a keyed_rate_limiter.
 ///
@@ -90,8 +90,8 @@ public:
     ///
     /// Errors: a rate_refusal if there are not enough; then it takes none. If a copy of the key throws, nothing has
     /// changed. A clock that steps back adds no tokens, and makes the wait longer.
-    [[nodiscard]] std::expected<void, rate_refusal> try_take(const Key& key, steady_time now,
-                                                             std::uint32_t tokens = 1);
+    [[nodiscard]] expected<void, rate_refusal> try_take(const Key& key, steady_time now,
+                                                        std::uint32_t tokens = 1);
 
     /// Returns the number of keys that have a bucket. It is at most `capacity`.
     [[nodiscard]] std::size_t size() const noexcept {
@@ -114,8 +114,8 @@ private:
         Sharing::lock* lock_;
     };
 
-    std::expected<void, rate_refusal> take(table::bucket& from, steady_time now,
-                                           std::uint32_t tokens) const noexcept;
+    expected<void, rate_refusal> take(table::bucket& from, steady_time now,
+                                      std::uint32_t tokens) const noexcept;
 
     token_meter meter_;
     std::int64_t protect_for_;  // in the units of the meter
@@ -150,7 +150,7 @@ using shared_keyed_rate_limiter =
 namespace detail {
 
 template <keyed_hashable Key, class Sharing>
-std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
+expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
     const Key& key, steady_time now, std::uint32_t tokens) {
     const std::size_t hash = hasher_(key);
     {
@@ -169,16 +169,16 @@ std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_ta
 }
 
 template <keyed_hashable Key, class Sharing>
-std::expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::take(
+expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::take(
     table::bucket& from, steady_time now, std::uint32_t tokens) const noexcept {
     if (const auto next = meter_.take(from.full_at, meter_.units(now), tokens)) {
         from.full_at = *next;
         return {};
     }
     const deadline ready(meter_.ready_at(from.full_at, now, tokens));
-    return std::unexpected(rate_refusal{ready.remaining(now)});
+    return unexpected(rate_refusal{ready.remaining(now)});
 }
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -29,7 +29,7 @@
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Gates in the order breaker, throttle, rate, concurrency, each at most once.
 template <class... Gates>
@@ -94,4 +94,4 @@ private:
     std::tuple<Gates...> gates_;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

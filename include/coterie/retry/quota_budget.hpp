@@ -15,7 +15,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -110,4 +110,4 @@ inline void detail::basic_quota_budget<Sharing>::give(std::int32_t tokens) noexc
     }
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

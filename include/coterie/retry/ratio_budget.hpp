@@ -20,7 +20,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -205,4 +205,4 @@ inline std::uint32_t detail::basic_ratio_budget<Sharing>::retries(steady_time no
     return most - taken < room ? static_cast<std::uint32_t>(most - taken) : room;
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

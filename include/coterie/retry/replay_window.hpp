@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// What a replay_window says of a number.
 enum class replay_verdict : std::uint8_t {
@@ -82,4 +82,4 @@ private:
     std::uint64_t seen_[words] = {};
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -18,13 +18,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string_view>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Returns the time from `now` until `date`; zero if the date has passed.
 ///
@@ -41,7 +41,7 @@ template <class Duration>
 ///
 /// Errors: invalid_character; wrong_length if the text is cut off; out_of_range for a day or a time that does not
 /// exist. Complexity: linear in the text.
-[[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
+[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
     std::string_view text, wall_time now) noexcept;
 
 /// Reads a date of HTTP, such as "Sun, 06 Nov 1994 08:49:37 GMT".
@@ -52,7 +52,7 @@ template <class Duration>
 /// A year of two digits is the last one with these digits that is at most 50 years after `now`. The name of the day
 /// must be a real one, and is not compared with the date. The leap second 23:59:60 is read as the second after it.
 /// Errors: as of parse_retry_after().
-[[nodiscard]] constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(
+[[nodiscard]] constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(
     std::string_view text, wall_time now) noexcept;
 
 // --- details ---------------------------------------------------------------------------------------
@@ -64,7 +64,7 @@ class http_date_reader {
 public:
     explicit constexpr http_date_reader(std::string_view text) noexcept : text_(text) {}
 
-    constexpr std::expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
+    constexpr expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
 
 private:
     static constexpr std::array<std::string_view, 7> days{
@@ -191,7 +191,7 @@ constexpr int http_date_reader::full_year(const date& d, std::chrono::seconds ti
     return year == latest && is_later_in_year(d, time, now) ? year - 100 : year;
 }
 
-constexpr std::expected<std::chrono::sys_seconds, parse_error> http_date_reader::read(
+constexpr expected<std::chrono::sys_seconds, parse_error> http_date_reader::read(
     wall_time now) noexcept {
     bool is_long = false, is_day = false;
     for (const std::string_view name : days) {
@@ -219,7 +219,7 @@ constexpr std::expected<std::chrono::sys_seconds, parse_error> http_date_reader:
     }
     if (at_ < text_.size()) fail_here();
     const auto result = has_failed_ ? std::chrono::sys_seconds{} : whole(d, time);
-    if (has_failed_) return std::unexpected(error_);
+    if (has_failed_) return unexpected(error_);
     return result;
 }
 
@@ -241,23 +241,23 @@ constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration
     return left.count() > 0 ? left : nanoseconds::zero();
 }
 
-constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
+constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
     std::string_view text, wall_time now) noexcept {
     constexpr std::string_view blank = " \t\r\n\f\v";
     const std::size_t first = text.find_first_not_of(blank);
     if (first == std::string_view::npos) {
-        return std::unexpected(parse_error{parse_errc::wrong_length, text.size()});
+        return unexpected(parse_error{parse_errc::wrong_length, text.size()});
     }
     const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
     if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
         auto date = parse_http_date(value, now);
         if (date) return retry_after_at(*date, now);
         date.error().position += first;
-        return std::unexpected(date.error());
+        return unexpected(date.error());
     }
     constexpr auto most_seconds =
         std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
-    if (value == ".") return std::unexpected(parse_error{parse_errc::wrong_length, first + 1});
+    if (value == ".") return unexpected(parse_error{parse_errc::wrong_length, first + 1});
     const std::size_t point = value.find('.');
     std::int64_t seconds = 0, fraction = 0, unit = 1'000'000'000;
     bool has_rest = false;
@@ -265,7 +265,7 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
         if (i == point) continue;
         const char c = value[i];
         if (c < '0' || c > '9') {
-            return std::unexpected(parse_error{parse_errc::invalid_character, first + i});
+            return unexpected(parse_error{parse_errc::invalid_character, first + i});
         }
         if (i > point) {
             unit /= 10;
@@ -281,9 +281,9 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_retry_after
     return std::chrono::seconds(seconds) + part;
 }
 
-constexpr std::expected<std::chrono::sys_seconds, parse_error> parse_http_date(
-    std::string_view text, wall_time now) noexcept {
+constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(std::string_view text,
+                                                                          wall_time now) noexcept {
     return detail::http_date_reader(text).read(now);
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -6,15 +6,15 @@
 //
 //   asio::awaitable<...> get = retry::retry_async<asio::awaitable, result>(policy, until, here, operation, classify);
 //
-// `co_await operation(attempt)` must give a std::expected. `co_await here.sleeper.sleep_until(t)` must give false if
+// `co_await operation(attempt)` must give a expected. `co_await here.sleeper.sleep_until(t)` must give false if
 // the wait was cancelled, and otherwise true.
 
 #include <coroutine>  // IWYU pragma: keep
-#include <expected>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/deadline.hpp>
@@ -22,7 +22,7 @@
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -56,7 +56,7 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
 
 /// Calls an operation until it succeeds or the policy says to stop, as a coroutine.
 ///
-/// It does what retry_call() does. `Task<...>` is the type of the coroutine, and `Result` the std::expected that the
+/// It does what retry_call() does. `Task<...>` is the type of the coroutine, and `Result` the expected that the
 /// operation gives. Policy, operation and classification are copied into the coroutine. The parts of the environment
 /// must outlive it. If the coroutine is destroyed while it waits, the call ends, and the budget gets its places back.
 template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
@@ -70,4 +70,4 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
         std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

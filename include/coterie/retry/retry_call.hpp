@@ -12,10 +12,10 @@
 // retry_async.hpp has the same as a coroutine. To end the wait by a std::stop_token, take the sleeper of
 // adapt/stop_token.hpp.
 
-#include <expected>
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
 #include <coterie/retry/backoff.hpp>
@@ -24,7 +24,7 @@
 #include <coterie/retry/detail/call_result.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -55,7 +55,7 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
 
 /// Calls an operation until it succeeds or the policy says to stop.
 ///
-/// `operation(attempt)` returns a std::expected. `classify(error)` returns a failure: the class of the error.
+/// `operation(attempt)` returns a expected. `classify(error)` returns a failure: the class of the error.
 ///
 /// Returns: the value; or the last error, why there was no further attempt, and the number of attempts. A sleep that
 /// was cancelled, or that lasted beyond the deadline, ends the call. Thread safety: that of the environment's parts.
@@ -74,4 +74,4 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
     return detail::make_attempts<result>(call, here.sleeper, operation, classify);
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -17,7 +17,7 @@
 
 #include <coterie/retry/error.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Counts the results and the retries of calls.
 ///
@@ -102,4 +102,4 @@ private:
     std::atomic<std::int64_t> backoff_{0};  // in microseconds
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -15,18 +15,18 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <optional>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/detail/spread.hpp>
 #include <coterie/retry/error.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Says what may be tried again, how often and how fast.
 ///
@@ -180,7 +180,7 @@ public:
     constexpr ~retry_state() { end(); }
 
     /// Asks whether the first attempt may start. Returns: `now`; or `deadline`, and then the call has ended.
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_start(steady_time now) {
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_start(steady_time now) {
         return on_wake(now, true, error_class::refused);
     }
 
@@ -190,7 +190,7 @@ public:
     /// server forbids a retry. For a date that has passed give zero, as retry_after.hpp does. Draws at most one
     /// delay and one spread. The spread never moves a retry beyond the deadline.
     template <random_bit_generator G>
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_failure(
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_failure(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G&& random);
 
@@ -205,9 +205,8 @@ public:
     ///
     /// `e` is the class of the failure before the wait. Returns: `now`; or why there is no retry after all, also if
     /// the wait took too long.
-    [[nodiscard]] constexpr std::expected<steady_time, stop_reason> on_wake(steady_time now,
-                                                                            bool is_time,
-                                                                            error_class e);
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_wake(steady_time now,
+                                                                       bool is_time, error_class e);
 
     /// Returns the number of attempts, the present one included.
     [[nodiscard]] constexpr std::uint32_t attempts() const noexcept { return attempts_; }
@@ -225,7 +224,7 @@ private:
     constexpr std::chrono::nanoseconds next_delay(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G& random);
-    constexpr std::unexpected<stop_reason> stop(error_class e, stop_reason reason);
+    constexpr unexpected<stop_reason> stop(error_class e, stop_reason reason);
     constexpr std::optional<error_class> cause() const noexcept {
         return attempts_ > 1 ? std::optional(cause_) : std::nullopt;
     }
@@ -254,8 +253,7 @@ private:
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
 template <random_bit_generator G>
-constexpr std::expected<steady_time, stop_reason>
-retry_state<Backoff, Budget, Observer>::on_failure(
+constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_failure(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G&& random) {
     if (is_retryable(e)) budget_->on_failure(now, e);
@@ -308,7 +306,7 @@ constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
+constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
     steady_time now, bool is_time, error_class e) {
     if (is_time && deadline_.allows(now, policy_->min_attempt_time)) return now;
     tell_unsent(now);
@@ -318,11 +316,11 @@ constexpr std::expected<steady_time, stop_reason> retry_state<Backoff, Budget, O
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
-constexpr std::unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::stop(
-    error_class e, stop_reason reason) {
+constexpr unexpected<stop_reason> retry_state<Backoff, Budget, Observer>::stop(error_class e,
+                                                                               stop_reason reason) {
     observer_->on_stop(attempts_, e, reason);
     end();
-    return std::unexpected(reason);
+    return unexpected(reason);
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -15,7 +15,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <unordered_map>
 #include <utility>
@@ -23,10 +22,11 @@
 
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The number of a message: the epoch of the producer, and the sequence within it.
 struct sequence_number {
@@ -121,10 +121,10 @@ public:
         : epoch_(epoch), next_(0, {k}) {}
 
     /// Returns the next number. A message that is sent again keeps its number. Errors: exhausted.
-    [[nodiscard]] std::expected<sequence_number, sequence_errc> next(const Partition& p) {
+    [[nodiscard]] expected<sequence_number, sequence_errc> next(const Partition& p) {
         std::uint64_t& sequence = next_[p];
         if (sequence == std::numeric_limits<std::uint64_t>::max()) {
-            return std::unexpected(sequence_errc::exhausted);
+            return unexpected(sequence_errc::exhausted);
         }
         return sequence_number{epoch_, sequence++};
     }
@@ -133,8 +133,8 @@ public:
     /// larger.
     ///
     /// To start only some partitions again would look like gaps or duplicates.
-    [[nodiscard]] std::expected<void, sequence_errc> begin_epoch(std::uint64_t epoch) {
-        if (epoch <= epoch_) return std::unexpected(sequence_errc::exhausted);
+    [[nodiscard]] expected<void, sequence_errc> begin_epoch(std::uint64_t epoch) {
+        if (epoch <= epoch_) return unexpected(sequence_errc::exhausted);
         epoch_ = epoch;
         next_.clear();
         return {};
@@ -161,7 +161,7 @@ private:
         next_;
 };
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -173,8 +173,7 @@ struct coterie::codec<coterie::retry::sequence_window<Retained>> {
         w.varint(x.epoch_);
         w.varint(x.next_);
     }
-    static constexpr std::expected<retry::sequence_window<Retained>, decode_error> decode(
-        reader& r) {
+    static constexpr expected<retry::sequence_window<Retained>, decode_error> decode(reader& r) {
         retry::sequence_window<Retained> x;
         (void)r.version(0);
         x.epoch_ = r.varint();
@@ -205,7 +204,7 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         }
     }
     /// Errors: invalid_value where partitions are not in order, or a sequence is zero.
-    static std::expected<sequencer, decode_error> decode(reader& r) {
+    static expected<sequencer, decode_error> decode(reader& r) {
         (void)r.version(0);
         sequencer x(r.varint());
         const std::size_t size = r.count();

@@ -19,7 +19,7 @@
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/retry/detail/token_meter.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The number of tokens a second, and how many may gather.
 ///
@@ -127,4 +127,4 @@ inline bool detail::basic_token_bucket<Sharing>::try_take(steady_time now,
     return next.has_value();
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -16,7 +16,7 @@
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
@@ -105,4 +105,4 @@ inline void detail::basic_token_budget<Sharing>::take(std::int32_t thousandths) 
     }
 }
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -20,7 +20,7 @@
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::retry {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// The function that a watched breaker calls with its old and its new state.
 ///
@@ -93,4 +93,4 @@ using atomic_watched_breaker =
     detail::basic_circuit_breaker<Window, coterie::detail::shared_by_threads,
                                   detail::breaker_changes>;
 
-}  // namespace coterie::inline v0::retry
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -30,7 +30,7 @@
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/link_change.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The options of random clock faults.
 struct clock_fault_profile {
@@ -174,4 +174,4 @@ void add_clock_faults(fault_script& script, const clock_fault_profile& profile,
         detail::clock_fault_drawer(profile, nodes, random).add_to(std::move(script.faults));
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

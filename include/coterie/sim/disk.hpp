@@ -5,7 +5,7 @@
 // loses the write, or a part of it.
 //
 //   disk.append("log", bytes);
-//   self.sync("log", [&](std::expected<void, file_errc> done) { ... });     // of sim::node
+//   self.sync("log", [&](expected<void, file_errc> done) { ... });     // of sim::node
 //   disk.read("log");                                                      // after a restart
 //
 // It is a file_system (core/file_system.hpp), so a record_log runs on it. As on a real disk, the content and the name
@@ -20,7 +20,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <span>
 #include <string>
@@ -29,11 +28,12 @@
 #include <vector>
 
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/latency.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// Deprecated: use file_errc.
 using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
@@ -82,37 +82,37 @@ public:
     [[nodiscard]] const disk_profile& profile() const noexcept { return profile_; }
 
     /// Appends to a file, and creates it if needed. Errors: no_space, io_error; then nothing was written.
-    std::expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
+    expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
 
     /// Replaces the content of a file. After a crash the file has the old or the new content, never a mixture.
     ///
     /// It works as a write to a second file, a sync and a rename. Errors: as append.
-    std::expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
+    expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
 
     /// Returns the whole file as it is now; empty if there is none.
     [[nodiscard]] bytes read(std::string_view file) const;
 
     /// Reads from an offset, as many bytes as fit `into`. Returns: the number of bytes read. Errors: not_found.
-    std::expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
-                                               std::span<std::byte> into) const;
+    expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
+                                          std::span<std::byte> into) const;
 
     /// Shortens a file. Errors: not_found, io_error.
-    std::expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
+    expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
     /// Removes a file. Errors: not_found, io_error.
-    std::expected<void, file_errc> remove(std::string_view file);
+    expected<void, file_errc> remove(std::string_view file);
     /// Renames a file, and replaces a file that has the new name. Errors: not_found, io_error.
-    std::expected<void, file_errc> rename(std::string_view from, std::string_view to);
+    expected<void, file_errc> rename(std::string_view from, std::string_view to);
 
     /// Makes the content of a file durable, at once in simulated time. Errors: not_found, io_error.
     ///
     /// A program that should wait as on a real disk calls node::sync, or waits for draw_sync_time().
-    std::expected<void, file_errc> sync(std::string_view file);
+    expected<void, file_errc> sync(std::string_view file);
     /// Makes the names in a directory durable. Errors: io_error.
-    std::expected<void, file_errc> sync_directory(std::string_view directory);
+    expected<void, file_errc> sync_directory(std::string_view directory);
     /// Does nothing: every directory exists and belongs to the machine.
-    std::expected<void, file_errc> take_directory(std::string_view) { return {}; }
+    expected<void, file_errc> take_directory(std::string_view) { return {}; }
     /// Returns the files of a directory, in order.
-    [[nodiscard]] std::expected<std::vector<file_entry>, file_errc> list(
+    [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
         std::string_view directory) const;
 
     /// Returns the position of the last change of a file, up to which a sync that begins now goes. 0: there is no such
@@ -120,8 +120,8 @@ public:
     [[nodiscard]] std::uint64_t position(std::string_view file) const;
 
     /// Makes the content and the name of a file durable, as of a position or as it is now. Errors: io_error.
-    std::expected<void, file_errc> sync_now(std::string_view file,
-                                            std::uint64_t up_to = ~std::uint64_t{0});
+    expected<void, file_errc> sync_now(std::string_view file,
+                                       std::uint64_t up_to = ~std::uint64_t{0});
 
     /// Returns how long the next sync takes.
     [[nodiscard]] std::chrono::nanoseconds draw_sync_time() { return profile_.sync.draw(random_); }
@@ -221,10 +221,10 @@ inline disk::file_id disk::make(std::string_view file) {
     return id;
 }
 
-inline std::expected<void, file_errc> disk::append(std::string_view file,
-                                                   std::span<const std::byte> data) {
-    if (fails()) return std::unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return std::unexpected(file_errc::no_space);
+inline expected<void, file_errc> disk::append(std::string_view file,
+                                              std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
     ++time_;
     content* const found = find(file);
     content& c = found != nullptr ? *found : contents_.at(make(file));
@@ -234,10 +234,10 @@ inline std::expected<void, file_errc> disk::append(std::string_view file,
     return {};
 }
 
-inline std::expected<void, file_errc> disk::replace(std::string_view file,
-                                                    std::span<const std::byte> data) {
-    if (fails()) return std::unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return std::unexpected(file_errc::no_space);
+inline expected<void, file_errc> disk::replace(std::string_view file,
+                                               std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
     ++time_;
     content& c = contents_.at(make(file));
     c.seen.assign(data.begin(), data.end());
@@ -251,10 +251,10 @@ inline disk::bytes disk::read(std::string_view file) const {
     return c == nullptr ? bytes{} : c->seen;
 }
 
-inline std::expected<std::size_t, file_errc> disk::read(std::string_view file, std::uint64_t offset,
-                                                        std::span<std::byte> into) const {
+inline expected<std::size_t, file_errc> disk::read(std::string_view file, std::uint64_t offset,
+                                                   std::span<std::byte> into) const {
     const content* const c = find(file);
-    if (c == nullptr) return std::unexpected(file_errc::not_found);
+    if (c == nullptr) return unexpected(file_errc::not_found);
     if (offset >= c->seen.size()) return 0;
     const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
     const std::size_t size = std::min(from.size(), into.size());
@@ -262,10 +262,10 @@ inline std::expected<std::size_t, file_errc> disk::read(std::string_view file, s
     return size;
 }
 
-inline std::expected<void, file_errc> disk::truncate(std::string_view file, std::uint64_t size) {
-    if (fails()) return std::unexpected(file_errc::io_error);
+inline expected<void, file_errc> disk::truncate(std::string_view file, std::uint64_t size) {
+    if (fails()) return unexpected(file_errc::io_error);
     content* const c = find(file);
-    if (c == nullptr) return std::unexpected(file_errc::not_found);
+    if (c == nullptr) return unexpected(file_errc::not_found);
     if (size >= c->seen.size()) return {};
     c->unsynced.push_back({++time_, size, {}, true});
     apply(c->seen, c->unsynced.back());
@@ -293,18 +293,18 @@ inline void disk::change_names(std::string_view name, file_id file, std::string_
     apply(names_, renamings_.back());
 }
 
-inline std::expected<void, file_errc> disk::remove(std::string_view file) {
-    if (fails()) return std::unexpected(file_errc::io_error);
-    if (find(file) == nullptr) return std::unexpected(file_errc::not_found);
+inline expected<void, file_errc> disk::remove(std::string_view file) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (find(file) == nullptr) return unexpected(file_errc::not_found);
     ++time_;
     change_names({}, 0, file);
     return {};
 }
 
-inline std::expected<void, file_errc> disk::rename(std::string_view from, std::string_view to) {
-    if (fails()) return std::unexpected(file_errc::io_error);
+inline expected<void, file_errc> disk::rename(std::string_view from, std::string_view to) {
+    if (fails()) return unexpected(file_errc::io_error);
     const auto found = names_.find(from);
-    if (found == names_.end()) return std::unexpected(file_errc::not_found);
+    if (found == names_.end()) return unexpected(file_errc::not_found);
     ++time_;
     contents_.at(found->second).changed = time_;
     change_names(to, found->second, from);
@@ -336,8 +336,7 @@ inline void disk::forget_nameless() {
     });
 }
 
-inline std::expected<std::vector<file_entry>, file_errc> disk::list(
-    std::string_view directory) const {
+inline expected<std::vector<file_entry>, file_errc> disk::list(std::string_view directory) const {
     std::vector<file_entry> found;
     const std::string prefix = std::string(directory) + '/';
     for (auto f = names_.lower_bound(prefix); f != names_.end() && f->first.starts_with(prefix);
@@ -359,17 +358,17 @@ inline void disk::write_out(content& c, std::uint64_t up_to, double survival) {
     c.unsynced.erase(c.unsynced.begin(), next);
 }
 
-inline std::expected<void, file_errc> disk::sync(std::string_view file) {
+inline expected<void, file_errc> disk::sync(std::string_view file) {
     content* const c = find(file);
-    if (c == nullptr) return std::unexpected(file_errc::not_found);
+    if (c == nullptr) return unexpected(file_errc::not_found);
     const bool failed = fails();
     write_out(*c, time_, failed ? profile_.survival : 1);
-    if (failed) return std::unexpected(file_errc::io_error);
+    if (failed) return unexpected(file_errc::io_error);
     return {};
 }
 
-inline std::expected<void, file_errc> disk::sync_directory(std::string_view directory) {
-    if (fails()) return std::unexpected(file_errc::io_error);
+inline expected<void, file_errc> disk::sync_directory(std::string_view directory) {
+    if (fails()) return unexpected(file_errc::io_error);
     const auto is_here = [directory](std::string_view name) {
         const std::size_t slash = name.rfind('/');
         return slash != std::string_view::npos && name.substr(0, slash) == directory;
@@ -383,7 +382,7 @@ inline std::uint64_t disk::position(std::string_view file) const {
     return c == nullptr ? 0 : c->changed;
 }
 
-inline std::expected<void, file_errc> disk::sync_now(std::string_view file, std::uint64_t up_to) {
+inline expected<void, file_errc> disk::sync_now(std::string_view file, std::uint64_t up_to) {
     const bool failed = fails();
     if (!failed)
         make_names_durable([&](const renaming& r) {
@@ -393,7 +392,7 @@ inline std::expected<void, file_errc> disk::sync_now(std::string_view file, std:
     const auto found = durable_names_.find(file);
     if (found != durable_names_.end())
         write_out(contents_.at(found->second), up_to, failed ? profile_.survival : 1);
-    if (failed) return std::unexpected(file_errc::io_error);
+    if (failed) return unexpected(file_errc::io_error);
     return {};
 }
 
@@ -486,4 +485,4 @@ inline std::vector<std::string> disk::files() const {
     return names;
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

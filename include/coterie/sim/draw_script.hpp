@@ -31,7 +31,7 @@
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/node_clock.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The weight of each kind of fault in a random script; 0: never. Each fault ends by itself.
 struct fault_weights {
@@ -339,4 +339,4 @@ fault_script draw_script(const nemesis_profile& profile, std::span<const std::st
     return detail::script_drawer(profile, nodes, random).draw();
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -10,12 +10,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The longest duration that can be read or written. Sums of ten thousand do not overflow.
 inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
@@ -24,7 +24,7 @@ inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours
 ///
 /// Errors: wrong_length for an empty text; invalid_character for a text that is not a number with a unit; out_of_range
 /// beyond max_text_duration or finer than a nanosecond; not_canonical for a leading zero.
-[[nodiscard]] constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
+[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept;
 
 /// Appends a duration as text, in the largest unit in which it is whole. parse_duration reads it back, within its
@@ -55,18 +55,17 @@ inline constexpr duration_unit duration_units[] = {
 
 /// The number that a text of digits says, of which the first `digits` are looked at; more than `most` is
 /// out_of_range. Positions are those in the text.
-[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_number(
+[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_number(
     std::string_view text, std::size_t digits, std::uint64_t most) noexcept {
     if (digits == 0)
-        return std::unexpected(parse_error{
+        return unexpected(parse_error{
             text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character, 0});
-    if (digits > 1 && text[0] == '0')
-        return std::unexpected(parse_error{parse_errc::not_canonical, 0});
+    if (digits > 1 && text[0] == '0') return unexpected(parse_error{parse_errc::not_canonical, 0});
     std::uint64_t number = 0;
     for (std::size_t i = 0; i < digits; ++i) {
         const auto digit = static_cast<std::uint64_t>(text[i] - '0');
         if (number > most / 10 || number * 10 > most - digit)
-            return std::unexpected(parse_error{parse_errc::out_of_range, i});
+            return unexpected(parse_error{parse_errc::out_of_range, i});
         number = number * 10 + digit;
     }
     return number;
@@ -81,28 +80,28 @@ inline constexpr duration_unit duration_units[] = {
 }
 
 /// Returns a number such as "1.5" times a factor. A product that is above `most` or not whole is out_of_range.
-[[nodiscard]] constexpr std::expected<std::uint64_t, parse_error> read_decimal(
+[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_decimal(
     std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
     const std::size_t digits = count_digits(text);
     const auto whole = read_number(text, digits, most / factor);
     if (!whole.has_value()) return whole;
     if (const std::size_t size = count_decimal(text); size != text.size())
-        return std::unexpected(parse_error{parse_errc::invalid_character, size});
+        return unexpected(parse_error{parse_errc::invalid_character, size});
     // From the last decimal to the first, each division by ten is exact if the product is whole.
     std::uint64_t fraction = 0;
     for (std::size_t i = text.size() - 1; i > digits; --i) {
         fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
-        if (fraction % 10 != 0) return std::unexpected(parse_error{parse_errc::out_of_range, i});
+        if (fraction % 10 != 0) return unexpected(parse_error{parse_errc::out_of_range, i});
         fraction /= 10;
     }
     if (*whole * factor + fraction > most)
-        return std::unexpected(parse_error{parse_errc::out_of_range, digits});
+        return unexpected(parse_error{parse_errc::out_of_range, digits});
     return *whole * factor + fraction;
 }
 
 }  // namespace detail
 
-constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
+constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
     std::string_view text) noexcept {
     const std::size_t sign = text.starts_with('-') ? 1 : 0;
     const std::string_view magnitude = text.substr(sign);
@@ -113,13 +112,13 @@ constexpr std::expected<std::chrono::nanoseconds, parse_error> parse_duration(
             magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
             static_cast<std::uint64_t>(max_text_duration.count()));
         if (!number.has_value())
-            return std::unexpected(
+            return unexpected(
                 parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
                             number.error().position + sign});
         const auto count = static_cast<std::int64_t>(*number);
         return std::chrono::nanoseconds(sign != 0 ? -count : count);
     }
-    return std::unexpected(
+    return unexpected(
         parse_error{text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character,
                     digits == 0 ? sign : digits + sign});
 }
@@ -138,4 +137,4 @@ constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
     }
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -18,7 +18,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// A queue of events in order of time. Events of equal times keep their order.
 ///
@@ -123,4 +123,4 @@ private:
     std::uint64_t next_sequence_ = 0;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -20,7 +20,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
-#include <expected>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -32,13 +31,14 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>
 #include <coterie/sim/shrink.hpp>
 #include <coterie/trace/space_time_diagram.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The seeds of a sweep: first, first + 1, ..., first + count - 1.
 struct seed_range {
@@ -94,10 +94,10 @@ template <scenario S>
 ///
 /// Errors: those of parse_scenario_setup().
 template <scenario S>
-[[nodiscard]] std::expected<scenario_result, script_error> replay(
-    const S& s, std::string_view setup, trace::trace* recorder = nullptr) {
+[[nodiscard]] expected<scenario_result, script_error> replay(const S& s, std::string_view setup,
+                                                             trace::trace* recorder = nullptr) {
     const auto parsed = parse_scenario_setup(setup);
-    if (!parsed.has_value()) return std::unexpected(parsed.error());
+    if (!parsed.has_value()) return unexpected(parsed.error());
     return s.run(*parsed, recorder);
 }
 
@@ -128,8 +128,8 @@ struct nondeterminism {
 /// Checks that a scenario depends on its seed alone: runs it twice and compares. Returns: the result, if both are
 /// equal.
 template <scenario S>
-[[nodiscard]] std::expected<scenario_result, nondeterminism> check_determinism(const S& s,
-                                                                               std::uint64_t seed);
+[[nodiscard]] expected<scenario_result, nondeterminism> check_determinism(const S& s,
+                                                                          std::uint64_t seed);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -344,13 +344,13 @@ exploration explore(const S& s, seed_range seeds, const explore_options& options
 }
 
 template <scenario S>
-std::expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
+expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
     trace::trace traces[2];
     nondeterminism n{.first = s.run(s.setup(seed), &traces[0]),
                      .second = s.run(s.setup(seed), &traces[1])};
     if (n.first == n.second) return n.first;
     detail::find_difference(traces[0], traces[1], n);
-    return std::unexpected(std::move(n));
+    return unexpected(std::move(n));
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -18,7 +18,7 @@
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/node_clock.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// A fault and its time. Members that its kind does not need are empty.
 struct fault {
@@ -131,4 +131,4 @@ constexpr void fault::append_what(Out& out) const {
     }
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

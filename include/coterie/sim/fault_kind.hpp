@@ -17,7 +17,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The kinds of faults, and of what ends them.
 enum class fault_kind : std::uint8_t {
@@ -157,4 +157,4 @@ static_assert(is_complete(fault_table), "each kind of fault has exactly one row"
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

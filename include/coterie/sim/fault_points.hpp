@@ -29,7 +29,7 @@
 
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// A source that decides whether a named fault happens now.
 template <class F>
@@ -106,4 +106,4 @@ private:
     std::map<std::string, point, std::less<>> points_;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -22,7 +22,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <span>
@@ -35,6 +34,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/record_frame.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
@@ -50,7 +50,7 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The size limits of a network of hosts.
 struct host_limits {
@@ -189,9 +189,9 @@ private:
     void send_in_stream(trace::node_id to, packet p);
     void wait_for_room(trace::node_id to);
     void set_alarm(std::optional<steady_time> when) override;
-    std::expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
+    expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
-                     callback<void(const std::expected<void, record_log_error>&)> done) override;
+                     callback<void(const expected<void, record_log_error>&)> done) override;
     void on_storage_failure(const record_log_error& error) override {
         // The disk is sound then, so nothing else in the trace explains the crash.
         if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
@@ -255,7 +255,7 @@ void host::start(Run run) {
 #ifdef __cpp_exceptions
     try {
         run();
-    } catch (const std::bad_expected_access<host_error>&) {
+    } catch (const bad_expected_access<host_error>&) {
         if (!finds_no_room_) throw;
     }
 #else
@@ -352,7 +352,7 @@ inline void host::set_alarm(std::optional<steady_time> when) {
     if (when.has_value()) alarm_ = self_.at(*when, [this] { on_alarm(); });
 }
 
-inline std::expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
+inline expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
     // As on sockets, the log has room for the largest message and 64 KiB more.
     constexpr std::uint64_t around = 64 << 10;
     const std::uint64_t largest =
@@ -365,12 +365,12 @@ inline std::expected<any_record_log*, host_error> host::open_log(const std::stri
                                {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
     if (log.has_value()) return new record_log_on<disk>(*std::move(log));
     if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
-    return std::unexpected(storage_error(log.error()));
+    return unexpected(storage_error(log.error()));
 }
 
 inline void host::write_group(group_commit& group,
-                              callback<void(const std::expected<void, record_log_error>&)> done) {
-    std::expected<void, record_log_error> written = group.write();
+                              callback<void(const expected<void, record_log_error>&)> done) {
+    expected<void, record_log_error> written = group.write();
     writes_[&group] =
         self_.after(self_.disk().draw_sync_time(),
                     [&group, written = std::move(written), done = std::move(done)]() mutable {
@@ -379,4 +379,4 @@ inline void host::write_group(group_commit& group,
                     });
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -15,7 +15,7 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// Draws an exponential random duration with a given mean, in whole nanoseconds.
 ///
@@ -105,4 +105,4 @@ private:
     std::chrono::nanoseconds tail_mean_{0};
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

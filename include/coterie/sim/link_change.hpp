@@ -16,7 +16,7 @@
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/links.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// A probability in millionths, exact in the text of a fault script.
 struct probability {
@@ -60,4 +60,4 @@ struct link_change {
     friend constexpr bool operator==(const link_change&, const link_change&) = default;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

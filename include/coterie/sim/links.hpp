@@ -22,7 +22,7 @@
 #include <coterie/sim/latency.hpp>
 #include <coterie/trace/node_id.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The name that 6e15778 gave trace::node_id.
 using trace::node_id;  // NOLINT(misc-unused-using-decls)
@@ -161,4 +161,4 @@ inline void links::set_node_count(trace::node_id count) {
     nodes_ = count;
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -30,7 +30,7 @@
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// Applies faults to a world, and undoes them.
 ///
@@ -276,4 +276,4 @@ inline void run_script(world& w, fault_script script) {
     detail::script_runner(w, std::move(script)).wait();
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -49,7 +49,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// A message and its sender.
 template <class Message>
@@ -476,4 +476,4 @@ private:
     std::optional<envelope<Message>> got_;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -13,7 +13,6 @@
 #include <coroutine>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,6 +21,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/detail/anchor.hpp>
@@ -34,7 +34,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 class world;
 
@@ -128,7 +128,7 @@ public:
     }
 
     /// Makes a file durable as it is now, and calls `done` when the disk has answered, unless the node crashes before.
-    void sync(std::string_view file, callback<void(std::expected<void, file_errc>)> done);
+    void sync(std::string_view file, callback<void(expected<void, file_errc>)> done);
 
     /// Writes a text into the trace, and adds it to the hash of the run.
     void note(std::string_view text);
@@ -350,7 +350,7 @@ inline bool node::defer(detail::event_target& target, std::uint64_t token) {
     return true;
 }
 
-inline void node::sync(std::string_view file, callback<void(std::expected<void, file_errc>)> done) {
+inline void node::sync(std::string_view file, callback<void(expected<void, file_errc>)> done) {
     after(disk_.draw_sync_time(),
           [this, file = std::string(file), up_to = disk_.position(file),
            done = std::move(done)]() mutable { done(disk_.sync_now(file, up_to)); });
@@ -358,4 +358,4 @@ inline void node::sync(std::string_view file, callback<void(std::expected<void, 
 
 inline void node::note(std::string_view text) { events_->tell(trace::trace_kind::note, id_, text); }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -16,7 +16,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The error of a clock's rate, in nanoseconds a second. 1000 are one part per million.
 struct drift {
@@ -180,4 +180,4 @@ private:
     bool frozen_ = false;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -15,7 +15,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -23,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/detail/fault_operand_text.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault.hpp>
@@ -30,7 +30,7 @@
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/script_error.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The longest text of a fault script, in bytes.
 inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
@@ -41,12 +41,12 @@ inline constexpr std::size_t max_script_faults = 10'000;
 /// Lines end in LF, CRLF or CR. A byte order mark is ignored. Times, rates and drifts may have a decimal point.
 ///
 /// Complexity: linear in the text, and that of a sort for the nodes of a partition.
-[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
     std::string_view text);
 
 /// Reads a fault script for nodes with these names. Errors: also unknown_node for another name, and whole_cluster for a
 /// partition that leaves them all in one group.
-[[nodiscard]] constexpr std::expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -259,18 +259,17 @@ private:
 
 /// The fault of a line that has words. Of the ways in which no kind fits it, that which got furthest is the
 /// error.
-[[nodiscard]] constexpr std::expected<fault, script_error> read_fault(
+[[nodiscard]] constexpr expected<fault, script_error> read_fault(
     std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
     if (words[0].text != "at" && words[0].text != "from")
-        return std::unexpected(script_error{script_errc::expected_at, line, words[0].column});
+        return unexpected(script_error{script_errc::expected_at, line, words[0].column});
     const std::size_t end = words.back().column + words.back().text.size();
     const auto at =
         words.size() > 1 ? parse_duration(words[1].text) : parse_duration(std::string_view{});
     if (!at.has_value() || at->count() < 0)
-        return std::unexpected(script_error{script_errc::expected_time, line,
-                                            words.size() > 1 ? words[1].column : end});
-    if (words.size() == 2)
-        return std::unexpected(script_error{script_errc::expected_fault, line, end});
+        return unexpected(script_error{script_errc::expected_time, line,
+                                       words.size() > 1 ? words[1].column : end});
+    if (words.size() == 2) return unexpected(script_error{script_errc::expected_fault, line, end});
     script_error furthest{script_errc::expected_fault, line, 0};
     for (const fault_syntax& syntax : fault_table) {
         fault_reader reader(words.subspan(2), nodes);
@@ -280,7 +279,7 @@ private:
         }
         if (reader.column > furthest.column) furthest = {reader.code, line, reader.column};
     }
-    return std::unexpected(furthest);
+    return unexpected(furthest);
 }
 
 /// Calls `use(words, line number) -> std::optional<script_error>` for each line that has words, until it
@@ -310,28 +309,28 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
     return {};
 }
 
-[[nodiscard]] constexpr std::expected<fault_script, script_error> read_fault_script(
+[[nodiscard]] constexpr expected<fault_script, script_error> read_fault_script(
     std::string_view text, const std::vector<std::string>* nodes) {
     fault_script script;
     const auto error =
         for_each_line(text, [&](std::span<const script_word> words, std::size_t line) {
             return add_fault(script, words, line, nodes);
         });
-    if (error) return std::unexpected(*error);
+    if (error) return unexpected(*error);
     return script;
 }
 
 }  // namespace detail
 
-constexpr std::expected<fault_script, script_error> parse_fault_script(std::string_view text) {
+constexpr expected<fault_script, script_error> parse_fault_script(std::string_view text) {
     return detail::read_fault_script(text, nullptr);
 }
 
-constexpr std::expected<fault_script, script_error> parse_fault_script(
+constexpr expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes) {
     std::vector<std::string> names(nodes.begin(), nodes.end());
     std::sort(names.begin(), names.end());
     return detail::read_fault_script(text, &names);
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

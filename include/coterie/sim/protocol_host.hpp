@@ -23,7 +23,7 @@
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/world.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// Deprecated: the records of one node of a protocol_host. A crash loses a suffix of those that are not synced.
 template <class Record>
@@ -196,4 +196,4 @@ private:
     bool writing_ = false;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -13,7 +13,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -21,6 +20,7 @@
 #include <vector>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault_script.hpp>
@@ -29,7 +29,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The start of a run: its seed, its size and its faults.
 struct scenario_setup {
@@ -64,7 +64,7 @@ private:
 ///
 /// The three numbers come first, in any order and each at most once, then the faults. Errors: expected_number for a
 /// number that is missing or too large, and those of parse_fault_script().
-[[nodiscard]] constexpr std::expected<scenario_setup, script_error> parse_scenario_setup(
+[[nodiscard]] constexpr expected<scenario_setup, script_error> parse_scenario_setup(
     std::string_view text);
 
 /// The result of a run.
@@ -153,7 +153,7 @@ private:
 
 }  // namespace detail
 
-constexpr std::expected<scenario_setup, script_error> parse_scenario_setup(std::string_view text) {
+constexpr expected<scenario_setup, script_error> parse_scenario_setup(std::string_view text) {
     scenario_setup setup;
     detail::setup_reader numbers(setup);
     const auto error = detail::for_each_line(
@@ -161,8 +161,8 @@ constexpr std::expected<scenario_setup, script_error> parse_scenario_setup(std::
             if (numbers.takes(words[0].text)) return numbers.read(words, line);
             return detail::add_fault(setup.faults, words, line, nullptr);
         });
-    if (error) return std::unexpected(*error);
+    if (error) return unexpected(*error);
     return setup;
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

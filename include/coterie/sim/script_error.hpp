@@ -12,7 +12,7 @@
 
 #include <coterie/core/error.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The reasons why a string is not a fault script or a setup.
 enum class script_errc : std::uint8_t {
@@ -102,4 +102,4 @@ struct script_error {
     friend constexpr bool operator==(const script_error&, const script_error&) = default;
 };
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -23,7 +23,7 @@
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/trace/node_id.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 /// The limits of shrink().
 struct shrink_options {
@@ -231,4 +231,4 @@ shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
     return best;
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

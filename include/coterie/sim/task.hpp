@@ -27,7 +27,7 @@
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/sim/detail/anchor.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 namespace detail {
 
@@ -164,4 +164,4 @@ struct task_promise<void> : task_promise_base {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

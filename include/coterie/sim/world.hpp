@@ -52,7 +52,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 namespace detail {
 
@@ -515,4 +515,4 @@ inline void world::tell_links() {
     recorder()->separate(now(), part_of_, blocked);
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -23,7 +23,7 @@
 #include <coterie/trace/trace_clocks.hpp>
 #include <coterie/trace/trace_window.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// The options of a diagram: its title, the part to draw, the most events.
 struct diagram_options {
@@ -95,7 +95,7 @@ private:
         const auto goes = [&](std::size_t i) {
             const trace_event e = t[i];
             const std::uint64_t number = is_of_message(e.kind) ? e.message : i;
-            return is_ordinary(e.kind) && v0::detail::mix64(number) % stride != 0;
+            return is_ordinary(e.kind) && coterie::detail::mix64(number) % stride != 0;
         };
         events.erase(std::remove_if(events.begin(), events.end(), goes), events.end());
     }
@@ -316,4 +316,4 @@ private:
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

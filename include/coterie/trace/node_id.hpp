@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// The number of a node, counted from 0 without gaps.
 using node_id = std::uint32_t;
@@ -15,4 +15,4 @@ using node_id = std::uint32_t;
 /// The value of `node` for an event of the whole world.
 inline constexpr node_id no_node = ~node_id{0};
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

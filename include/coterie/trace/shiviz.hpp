@@ -28,7 +28,7 @@
 #include <coterie/trace/trace_clocks.hpp>
 #include <coterie/trace/trace_text.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// Appends a trace as a log that ShiViz can read. Complexity: linear, times the number of nodes.
 void append_shiviz(std::string& out, const trace& t);
@@ -59,7 +59,7 @@ inline std::string host_name(std::string_view name, std::uint64_t number,
     });
     while (std::find(taken.begin(), taken.end(), host) != taken.end()) {
         host.push_back('.');
-        v0::detail::append_decimal(host, number);
+        coterie::detail::append_decimal(host, number);
     }
     return host;
 }
@@ -131,7 +131,7 @@ private:
     void append_counter(std::string_view host, std::uint32_t count) {
         append_json(out_, host);
         out_.push_back(':');
-        v0::detail::append_decimal(out_, count);
+        coterie::detail::append_decimal(out_, count);
     }
 
     void append_deed_of(const trace_event& e) {
@@ -156,4 +156,4 @@ inline void append_shiviz(std::string& out, const trace& t) {
     detail::shiviz_log(out, t).append_all();
 }
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

@@ -29,7 +29,7 @@
 #include <coterie/trace/diagram_layout.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// Appends a trace as a picture in SVG. Complexity: n log n in the events of the trace.
 void append_svg(std::string& out, const trace& t, const diagram_options& options = {});
@@ -79,7 +79,7 @@ svg{fill:#e6edf3}.bg{fill:#0d1117}.dim{fill:#9198a1}.grid{stroke:#262c34}.lane{s
     std::string text;
     const auto count = [&text](std::uint64_t n, const char* what) {
         if (!text.empty()) text += ", ";
-        v0::detail::append_decimal(text, n);
+        coterie::detail::append_decimal(text, n);
         text += what;
         if (n != 1) text += 's';
     };
@@ -87,7 +87,7 @@ svg{fill:#e6edf3}.bg{fill:#0d1117}.dim{fill:#9198a1}.grid{stroke:#262c34}.lane{s
     count(canvas.at.choice.in_part, " event");
     if (canvas.at.choice.stride > 1) {
         text += "; drawn: about one message and note of ";
-        v0::detail::append_decimal(text, canvas.at.choice.stride);
+        coterie::detail::append_decimal(text, canvas.at.choice.stride);
     }
     if (canvas.source.dropped() > 0) count(canvas.source.dropped(), " earlier one");
     if (canvas.source.dropped() > 0) text += " not kept";
@@ -155,4 +155,4 @@ inline void append_svg(std::string& out, const trace& t, const diagram_options& 
     detail::draw_diagram(canvas);
 }
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

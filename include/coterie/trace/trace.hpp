@@ -30,7 +30,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace_hash.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// The number of a message. It is unique in a run, and the same for each copy of the message.
 using message_number = std::uint64_t;
@@ -189,7 +189,7 @@ public:
     [[nodiscard]] std::string name(node_id node) const {
         if (node < names_.size() && !names_[node].empty()) return names_[node];
         std::string name = "n";
-        v0::detail::append_decimal(name, node);
+        coterie::detail::append_decimal(name, node);
         return name;
     }
 
@@ -335,4 +335,4 @@ inline void trace::separate(steady_time at, std::span<const std::uint32_t> group
     if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
 }
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

@@ -24,7 +24,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// An index of the send of each message in a trace.
 ///
@@ -134,4 +134,4 @@ inline std::uint32_t trace_clocks::merged_row(const place& own, std::size_t with
     return static_cast<std::uint32_t>(start / nodes_);
 }
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

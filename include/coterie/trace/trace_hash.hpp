@@ -20,7 +20,7 @@
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// A 64-bit hash of a sequence of records.
 ///
@@ -35,7 +35,7 @@ public:
         std::size_t i = 0;
         for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
         if (i < text.size()) record.add(last_word(text));
-        state_ = v0::detail::mix64(state_ ^ record.sum);
+        state_ = coterie::detail::mix64(state_ ^ record.sum);
     }
 
     /// Returns the hash of the records so far.
@@ -51,7 +51,7 @@ private:
 
         void add(std::uint64_t x) noexcept {
             place += 0x9E3779B97F4A7C15U;  // 2^64 over the golden ratio
-            sum += v0::detail::mix64(x ^ place);
+            sum += coterie::detail::mix64(x ^ place);
         }
     };
 
@@ -59,7 +59,7 @@ private:
     static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
         std::array<std::byte, 8> bytes{};
         std::memcpy(bytes.data(), text.data() + i, bytes.size());
-        return v0::detail::load<std::uint64_t, std::endian::little>(bytes.data());
+        return coterie::detail::load<std::uint64_t, std::endian::little>(bytes.data());
     }
 
     /// The last eight bytes of a text, or all, if it has fewer.
@@ -73,4 +73,4 @@ private:
     std::uint64_t state_ = 0;
 };
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

@@ -26,7 +26,7 @@
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_window.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// Appends a trace as a log with one event a line. `part` limits times and nodes. Complexity: linear.
 void append_text(std::string& out, const trace& t, const trace_window& part = {});
@@ -46,7 +46,7 @@ namespace detail {
 inline void append_deed(std::string& out, const trace_event& e) {
     if (is_of_message(e.kind)) {
         out.push_back('#');
-        v0::detail::append_decimal(out, e.message);
+        coterie::detail::append_decimal(out, e.message);
     } else if (e.kind != trace_kind::note) {
         out.append(describe(e.kind));
         if (!e.text.empty()) out.push_back(':');
@@ -115,7 +115,7 @@ inline void append_text(std::string& out, const trace& t, const trace_window& pa
     const detail::log_columns widths(t, part);
     if (t.dropped() > 0) {
         out.append("  (events before these, not kept: ");
-        v0::detail::append_decimal(out, t.dropped());
+        coterie::detail::append_decimal(out, t.dropped());
         out.append(")\n");
     }
     for (const trace_event& e : t) {
@@ -123,4 +123,4 @@ inline void append_text(std::string& out, const trace& t, const trace_window& pa
     }
 }
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

@@ -12,7 +12,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
 
 /// The part of a trace to show, by time and nodes. Default: all of it.
 struct trace_window {
@@ -32,4 +32,4 @@ struct trace_window {
     }
 };
 
-}  // namespace coterie::inline v0::trace
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

@@ -18,7 +18,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The two parts of an address.
 struct host_and_port {
@@ -73,4 +73,4 @@ inline bool is_ip_address(std::string_view text) {
     return classify_listen_address(text) != listen_address::invalid;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

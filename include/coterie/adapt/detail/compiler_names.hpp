@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Returns "X" for a signature that ends in "[with T = X]".
 constexpr std::string_view argument_in(std::string_view signature) {
@@ -35,7 +35,9 @@ constexpr auto spelling_of() {
 /// Returns "crdt::or_set" for "coterie::v0::crdt::or_set<int>". It is empty for a type outside the library.
 constexpr std::string_view name_in_library(std::string_view type) {
     if (!type.starts_with("coterie::")) return {};
-    type.remove_prefix(type.starts_with("coterie::v0::") ? 13 : 9);
+    type.remove_prefix(9);
+    // Only some compilers spell the inline namespace.
+    if (type.starts_with("v0")) type.remove_prefix(type.find("::") + 2);
     const std::size_t open = type.find('<');
     int depth = 0;
     for (std::size_t i = open; i < type.size(); ++i) {
@@ -64,9 +66,12 @@ struct name_literal {
 template <class T, name_literal... Names>
 concept library_type = ((library_name<T> == std::string_view(Names.text)) || ...);
 
+template <class E>
+concept scoped_enum = std::is_enum_v<E> && !std::is_convertible_v<E, std::underlying_type_t<E>>;
+
 /// Returns the name of an enumerator from 0 to 63. For any other value the result is empty.
 template <class E>
-    requires std::is_scoped_enum_v<E>
+    requires scoped_enum<E>
 std::string_view enumerator_name(E e) {
     constexpr std::size_t count = std::is_same_v<std::underlying_type_t<E>, bool> ? 2 : 64;
     const auto spelling = [e]<std::size_t... I>(std::index_sequence<I...>) {
@@ -81,4 +86,4 @@ std::string_view enumerator_name(E e) {
     return spelling.substr(end + 1);
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

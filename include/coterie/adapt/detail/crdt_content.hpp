@@ -7,7 +7,7 @@
 
 #include <coterie/adapt/detail/compiler_names.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 concept crdt_map = library_type<T, "crdt::lww_map", "crdt::or_map">;
@@ -59,4 +59,4 @@ void for_each_named_field(const T& x, const F& f) {
 template <class T>
 concept library_crdt = crdt_map<T> || crdt_set<T> || crdt_cell<T> || crdt_fields<T>;
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -10,7 +10,7 @@
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Has `is_error` and `name` for each type that adapt/error_code.hpp lists.
 template <class E>
@@ -105,4 +105,4 @@ const std::error_category& category_of() noexcept {
     return shared_category<category_id(error_traits<E>::name)>(own.category);
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -14,7 +14,7 @@
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/host.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// The fields of a line that `append_field` has written, without quotes.
 class status_fields {
@@ -77,4 +77,4 @@ struct host_access {
     }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

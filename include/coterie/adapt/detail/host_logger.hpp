@@ -27,7 +27,7 @@
 #include <coterie/core/text.hpp>
 #include <coterie/membership/swim_event.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class host_logger final : public host_observer {
 public:
@@ -253,4 +253,4 @@ private:
     std::map<const any_hosted*, std::map<std::string, repetition>> repetitions_;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

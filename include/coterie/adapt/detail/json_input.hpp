@@ -19,7 +19,7 @@
 #include <coterie/core/printable.hpp>
 #include <coterie/sim/duration_text.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A JSON value and the path of keys that leads to it.
 template <class Json>
@@ -133,4 +133,4 @@ void read_json(const json_input<Json>& in, std::chrono::nanoseconds& x) {
     in.expected(R"(a duration such as "250ms" (ns, us, ms, s, min or h))");
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

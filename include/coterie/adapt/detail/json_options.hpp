@@ -21,7 +21,7 @@
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The kind of jitter is a part of the backoff's type. Only proportional_jitter has a value to configure.
 template <class Fields, class Jitter>
@@ -211,4 +211,4 @@ void read_json(const json_input<Json>& in, T& o) {
         throw json_error("", in.path.empty() ? bad : in.path + '.' + bad);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -31,7 +31,7 @@
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The name of a type that is a string in JSON, for error messages. It is null for all other types.
 template <class T>
@@ -218,24 +218,24 @@ void read_json(const json_input<Json>& in, causality::vector_clock<Replica>& x) 
 
 // --- CRDTs
 
-template <class Json, v0::detail::library_crdt T>
+template <class Json, coterie::detail::library_crdt T>
 void write_json(Json& out, const T& x) {
-    if constexpr (v0::detail::crdt_map<T>) {
+    if constexpr (coterie::detail::crdt_map<T>) {
         write_json_map(out, x);
-    } else if constexpr (v0::detail::crdt_fields<T>) {
+    } else if constexpr (coterie::detail::crdt_fields<T>) {
         out = Json::object();
-        v0::detail::for_each_named_field(x, [&out](std::string_view name, const auto& field) {
+        coterie::detail::for_each_named_field(x, [&out](std::string_view name, const auto& field) {
             out[std::string(name)] = field;
         });
-    } else if constexpr (v0::detail::crdt_set<T>) {
+    } else if constexpr (coterie::detail::crdt_set<T>) {
         out = Json::array();
         for (const auto& member : x) out.emplace_back(member);
-    } else if constexpr (std::is_pointer_v<decltype(v0::detail::crdt_content(x))>) {
+    } else if constexpr (std::is_pointer_v<decltype(coterie::detail::crdt_content(x))>) {
         out = nullptr;
-        if (const auto* const value = v0::detail::crdt_content(x)) out = *value;
+        if (const auto* const value = coterie::detail::crdt_content(x)) out = *value;
     } else {
-        out = v0::detail::crdt_content(x);
+        out = coterie::detail::crdt_content(x);
     }
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -13,7 +13,7 @@
 
 #include <coterie/core/printable.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Returns name="value". The format needs valid UTF-8, with escapes for backslashes, quotes and line feeds.
 inline std::string metric_label(std::string_view name, std::string_view value) {
@@ -83,4 +83,4 @@ private:
     std::map<std::pair<std::string, std::string>, std::size_t> sources_;  // by group and labels
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A name that ends in _total is a counter, and any other is a gauge. A field with an empty name is left out.
 struct metric_name {
@@ -101,4 +101,4 @@ inline constexpr metric_name swim_metrics[] = {
     {"refused_members", "refused_members_total", "Members not added because of max_members."},
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

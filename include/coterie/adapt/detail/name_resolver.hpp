@@ -29,7 +29,7 @@
 #include <coterie/adapt/detail/posix/name_lookup.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The times of a resolver. The system does not tell the TTL of a record.
 struct resolver_times {
@@ -279,4 +279,4 @@ inline void name_resolver::run() {
     }
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

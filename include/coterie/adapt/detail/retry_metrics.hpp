@@ -19,7 +19,7 @@
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_counters.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 // describe() is wording for people and may change, so the labels have their own spelling.
 inline constexpr std::pair<retry::breaker_state, std::string_view> breaker_state_labels[] = {
@@ -145,4 +145,4 @@ concept has_retry_metrics = requires(metric_families& all, T& source, steady_tim
     detail::add_retry_metrics(all, "", source, now);
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -15,14 +15,14 @@
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/error.hpp>
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 template <class Exception>
 struct permanent;
 
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// An entry in the list of exceptions.
 template <class Exception>
@@ -141,9 +141,9 @@ private:
     std::optional<rng> random_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class... Exceptions>
 struct error_hook<adapt::detail::caught<Exceptions...>> {
@@ -154,4 +154,4 @@ struct error_hook<adapt::detail::caught<Exceptions...>> {
     }
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

@@ -18,7 +18,7 @@
 #include <coterie/core/printable.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Collects a text. As an argument it also lets the overloads below find each other, whatever their order.
 struct text_writer {
@@ -142,11 +142,11 @@ void put_element_text(text_writer& out, const T& x) {
 template <class E>
 void put_enum(text_writer& out, E e) {
     const std::string_view name = enumerator_name(e);
-    name.empty() ? out(+std::to_underlying(e)) : out(name);
+    name.empty() ? out(+static_cast<std::underlying_type_t<E>>(e)) : out(name);
 }
 
 template <class E>
-    requires std::is_scoped_enum_v<E>
+    requires scoped_enum<E>
 void put_value_text(text_writer& out, E e) {
     put_enum(out, e);
 }
@@ -318,9 +318,9 @@ void put_error(text_writer& out, const E& e) {
         out(e.message());
     } else if constexpr (requires { e.what(); }) {
         out(e.what());
-    } else if constexpr (std::is_scoped_enum_v<E> && requires { make_error_code(e).message(); }) {
+    } else if constexpr (scoped_enum<E> && requires { make_error_code(e).message(); }) {
         out(make_error_code(e).message());
-    } else if constexpr (std::is_scoped_enum_v<E>) {
+    } else if constexpr (scoped_enum<E>) {
         put_enum(out, e);
     } else {
         out("error");
@@ -339,4 +339,4 @@ void put_value_text(text_writer& out, const library_type<"retry::gate_error"> au
     x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -11,16 +11,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <expected>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <coterie/causality/detail/counters_x86.hpp>
 #include <coterie/core/detail/small_vector.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::causality::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 /// Counters by replica; those that are not there are zero, and zeros are not there. A regular type.
 ///
@@ -151,10 +151,10 @@ public:
 
     /// Errors: those of the parts; invalid_value where replicas are not in order, or a counter is zero;
     /// limit_exceeded where it is above `most`.
-    static std::expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
+    static expected<counter_table, decode_error> decode(reader& r, std::uint64_t most)
         requires encodable<Replica>
     {
-        std::expected<counter_table, decode_error> result;
+        expected<counter_table, decode_error> result;
         counter_table& table = *result;
         const std::size_t size = r.count();  // a byte of each counter; a replica may have none
         if (size > table.replicas_.capacity())
@@ -174,7 +174,7 @@ public:
             if (r.ok() && counter > most) r.fail(decode_errc::limit_exceeded);
             table.counters_.push_back(counter);
         }
-        if (!r.ok()) result = std::unexpected(r.error());
+        if (!r.ok()) result = unexpected(r.error());
         return result;
     }
 
@@ -295,4 +295,4 @@ private:
     array<std::uint64_t> counters_;
 };
 
-}  // namespace coterie::inline v0::causality::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail

@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::causality::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 /// Whether some counter is less, and whether some counter is greater, than the other array's.
 struct counters_order {
@@ -159,4 +159,4 @@ inline void raise_counters(std::uint64_t* mine, const std::uint64_t* theirs,
     raise_some(mine, theirs, 0, size);
 }
 
-}  // namespace coterie::inline v0::causality::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail

@@ -6,16 +6,16 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <ratio>
 #include <type_traits>
 
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 
-namespace coterie::inline v0::causality::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 /// How one word follows from another. Requires: neither duration is negative; see hybrid_clock_options.
 class hybrid_rules {
@@ -49,11 +49,11 @@ public:
 
     /// The word after `last` and `remote`, if the clock says `now`. The zero timestamp is no remote one.
     template <class Duration>
-    [[nodiscard]] constexpr std::expected<std::uint64_t, clock_error> next(
+    [[nodiscard]] constexpr expected<std::uint64_t, clock_error> next(
         std::uint64_t last, hybrid_timestamp remote,
         std::chrono::sys_time<Duration> now) const noexcept {
         const auto physical = milliseconds_of(now);
-        if (!physical.has_value()) return std::unexpected(clock_error{physical.error()});
+        if (!physical.has_value()) return unexpected(clock_error{physical.error()});
         const std::uint64_t there = remote.word() >> 16;
         if (is_too_far(there, *physical)) {
             return refuse(clock_errc::remote_too_far_ahead, there - *physical);
@@ -63,7 +63,7 @@ public:
         const std::uint64_t clock = *physical << 16;
         if (clock > seen) return clock;
         if (seen == ~std::uint64_t{0}) {
-            return std::unexpected(clock_error{clock_errc::time_exhausted});
+            return unexpected(clock_error{clock_errc::time_exhausted});
         }
         const std::uint64_t word = seen + 1;
         const bool has_carried = (word & logical_mask) == 0;
@@ -82,12 +82,11 @@ public:
     };
 
     /// The logical part is used up: the next word is at the mark or after it, by the rule for a carry.
-    static constexpr std::expected<beginning, clock_error> begin_at(
-        sys_milliseconds mark) noexcept {
+    static constexpr expected<beginning, clock_error> begin_at(sys_milliseconds mark) noexcept {
         const std::int64_t count = mark.time_since_epoch().count();
         const std::uint64_t ms = count < 1 ? 1 : static_cast<std::uint64_t>(count);
         if (ms > hybrid_timestamp::max_physical) {
-            return std::unexpected(clock_error{clock_errc::time_exhausted});
+            return unexpected(clock_error{clock_errc::time_exhausted});
         }
         return beginning{(ms - 1) << 16 | logical_mask, ms};
     }
@@ -125,27 +124,26 @@ private:
         return ms > clock && ms - clock > max_offset_;
     }
 
-    static constexpr std::unexpected<clock_error> refuse(clock_errc code,
-                                                         std::uint64_t ahead) noexcept {
-        return std::unexpected(
+    static constexpr unexpected<clock_error> refuse(clock_errc code, std::uint64_t ahead) noexcept {
+        return unexpected(
             clock_error{code, std::chrono::milliseconds(static_cast<std::int64_t>(ahead))});
     }
 
     template <class Duration>
-    static constexpr std::expected<std::uint64_t, clock_errc> milliseconds_of(
+    static constexpr expected<std::uint64_t, clock_errc> milliseconds_of(
         std::chrono::sys_time<Duration> now) noexcept {
         using std::chrono::milliseconds;
         constexpr milliseconds last(static_cast<std::int64_t>(hybrid_timestamp::max_physical));
         const Duration since = now.time_since_epoch();
-        if (since < Duration::zero()) return std::unexpected(clock_errc::before_epoch);
+        if (since < Duration::zero()) return unexpected(clock_errc::before_epoch);
         if constexpr (std::ratio_greater_v<typename Duration::period, std::milli>) {
             // In its own unit, so that nothing overflows.
             if (since > std::chrono::floor<Duration>(last)) {
-                return std::unexpected(clock_errc::time_exhausted);
+                return unexpected(clock_errc::time_exhausted);
             }
         }
         const auto ms = std::chrono::duration_cast<milliseconds>(since);
-        if (ms > last) return std::unexpected(clock_errc::time_exhausted);
+        if (ms > last) return unexpected(clock_errc::time_exhausted);
         return static_cast<std::uint64_t>(ms.count());
     }
 
@@ -158,4 +156,4 @@ private:
 template <class Mark>
 inline constexpr bool keeps_mark = !std::is_same_v<std::remove_cvref_t<Mark>, no_mark>;
 
-}  // namespace coterie::inline v0::causality::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail

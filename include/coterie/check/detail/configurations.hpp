@@ -19,7 +19,7 @@
 #include <coterie/check/detail/timeline.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// A set of configurations. Requires: fewer than 2^31.
 ///
@@ -180,4 +180,4 @@ private:
     std::vector<index> waiting_;  // sides that covers() has still to look at
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

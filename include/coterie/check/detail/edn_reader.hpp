@@ -17,7 +17,7 @@
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/recorded_error.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// Whether a line ends with this character: LF, CR LF, or CR alone.
 inline bool ends_line(std::string_view text, std::size_t at) {
@@ -364,4 +364,4 @@ private:
     std::optional<recorded_error> error_;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

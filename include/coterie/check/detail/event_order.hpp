@@ -9,7 +9,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -21,8 +20,9 @@
 
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/recorded_error.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// A time in any unit, with 18 decimal places.
 struct event_time {
@@ -181,7 +181,7 @@ public:
         : events_(events), is_indexed_(sort_by_index()) {}
 
     /// Returns: whether the times have changed the order.
-    std::expected<bool, recorded_error> sort() {
+    expected<bool, recorded_error> sort() {
         pass_midnight(events_);
         const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
             return !e.process.empty() && !e.time.has_value();
@@ -204,8 +204,8 @@ private:
     /// Events are sorted by their time, then by a phase within that time, then by their place before.
     using key = std::tuple<std::optional<event_time>, int, std::size_t>;
 
-    static std::unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
-        return std::unexpected(recorded_error{code, e.line, e.column});
+    static unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
+        return unexpected(recorded_error{code, e.line, e.column});
     }
 
     template <class Key>
@@ -233,7 +233,7 @@ private:
     }
 
     /// Indices that begin again show that logs were joined.
-    [[nodiscard]] std::expected<bool, recorded_error> check_indices() const {
+    [[nodiscard]] expected<bool, recorded_error> check_indices() const {
         std::optional<std::int64_t> last;
         for (const event_place& e : events_) {
             if (!e.is_call || e.process.empty() || !e.index.has_value()) continue;
@@ -269,7 +269,7 @@ private:
 
     /// Of equal times the calls come first, so that the operations are concurrent. A process that returns and calls
     /// again at one time comes between the calls and the returns of the others. Two of those have no such order.
-    std::expected<bool, recorded_error> sort_by_time() {
+    expected<bool, recorded_error> sort_by_time() {
         std::map<std::string_view, std::optional<event_time>> last;
         std::map<std::optional<event_time>, std::string_view> calls_again;
         bool is_clock = false;  // A number that is constant for each process is that of a thread.
@@ -297,4 +297,4 @@ private:
     bool is_indexed_;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// Bytes of a vector, while it grows by some elements: then the old ones are there twice.
 template <class T>
@@ -47,4 +47,4 @@ std::size_t heap_bytes_of(const T& x) {
     }
 }
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -15,7 +15,7 @@
 #include <coterie/check/key_value_model.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <>
 struct stand_in<key_value_model> : key_value_model {
@@ -87,4 +87,4 @@ private:
     std::vector<read> reads_;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -17,7 +17,7 @@
 #include <coterie/check/model.hpp>
 #include <coterie/check/verdict.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// Whether an operation never changes a state, as far as the model says that.
 template <model M>
@@ -355,4 +355,4 @@ private:
     bool lacks_bytes_ = false;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -15,7 +15,7 @@
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/recorded_error.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// A field whose value is not nil. The value is a view of the text. The numbers in the preamble of a log line are fields
 /// without a name, whose `column` counts them.
@@ -108,4 +108,4 @@ private:
     std::optional<recorded_error> error_;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

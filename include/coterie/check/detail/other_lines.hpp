@@ -11,7 +11,7 @@
 
 #include <coterie/check/detail/words.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 inline bool is_comment(std::string_view line) {
     std::string_view word = take_word(line);
@@ -86,4 +86,4 @@ inline std::string shape_of(std::string_view text) {
     return shape;
 }
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

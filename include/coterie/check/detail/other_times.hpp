@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,8 +18,9 @@
 #include <coterie/check/detail/words.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/recorded_value.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// The values of one field, or of a pair such as `start` and `end`, taken as times.
 class other_clock {
@@ -93,8 +93,8 @@ private:
 /// Gives the events the times of another field, if they have none. That field loses its name, since it is not skipped.
 ///
 /// Returns: its name, or an empty one. Errors: a field that leaves the order in doubt.
-inline std::expected<std::string, recorded_error> take_other_times(
-    std::vector<event_place>& events, std::vector<other_field>& fields) {
+inline expected<std::string, recorded_error> take_other_times(std::vector<event_place>& events,
+                                                              std::vector<other_field>& fields) {
     std::vector<const event_place*> clients(events.size());
     std::size_t count = 0;
     for (const event_place& e : events) {
@@ -125,8 +125,8 @@ inline std::expected<std::string, recorded_error> take_other_times(
                 {recorded_errc::unknown_order, f.line, f.name.empty() ? 0 : f.column}, f.name);
         }
     }
-    if (error.has_value()) return std::unexpected(*error);
+    if (error.has_value()) return unexpected(*error);
     return {};
 }
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -11,7 +11,7 @@
 #include <coterie/check/detail/edn_reader.hpp>
 #include <coterie/check/detail/words.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// Converts UTF-16 with a byte-order mark to UTF-8. Half a unit at the end becomes NUL, which no reader takes.
 inline std::string utf8_of_utf16(std::string_view text) {
@@ -63,4 +63,4 @@ inline std::string without_markup(std::string_view text) {
     return all;
 }
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -22,7 +22,7 @@
 #include <coterie/check/unordered_queue_model.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
 struct stand_in<queue_model<T>> : queue_model<T> {
@@ -178,4 +178,4 @@ private:
     value_index<T> elements_;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -27,11 +26,12 @@
 #include <coterie/check/register_model.hpp>
 #include <coterie/check/unordered_queue_model.hpp>
 #include <coterie/check/whole_set_model.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
-using parsed = std::expected<T, recorded_errc>;
+using parsed = expected<T, recorded_errc>;
 
 /// The index of a name in a list, or nothing.
 template <std::size_t N>
@@ -63,7 +63,7 @@ inline parsed<std::int64_t> number_of(const recorded_call& c) {
     const recorded_value said = c.value.value_or(recorded_value());
     if (const auto x = said.number()) return *x;
     const bool is_number = said.text().find_first_not_of("-0123456789") == std::string::npos;
-    return std::unexpected(is_number ? recorded_errc::out_of_range : recorded_errc::wrong_value);
+    return unexpected(is_number ? recorded_errc::out_of_range : recorded_errc::wrong_value);
 }
 
 /// How recorded calls are calls of a model: `invoked` makes the input, `answered` the output, and `refused` what it
@@ -79,20 +79,19 @@ struct calls_of<register_with_value> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "write", "cas", "get", "put"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         input in{.kind = static_cast<register_call>(*which % 3)};
         if (in.kind == register_call::read) return in;
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         in.value = *c.value;
         if (in.kind == register_call::write) return in;
         const auto pair = c.value->elements();
-        if (pair.size() != 2) return std::unexpected(recorded_errc::wrong_value);
+        if (pair.size() != 2) return unexpected(recorded_errc::wrong_value);
         return input{in.kind, pair[1], pair[0]};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind == register_call::read) return output{c.value.value_or(recorded_value())};
-        if (c.has_value() && invoked(c) != in)
-            return std::unexpected(recorded_errc::wrong_operation);
+        if (c.has_value() && invoked(c) != in) return unexpected(recorded_errc::wrong_operation);
         return output{.swapped = in.kind == register_call::cas};
     }
     static std::optional<output> refused(const input& in) {
@@ -108,18 +107,17 @@ struct calls_of<key_value_model> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"get", "put", "append"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         input in{static_cast<key_value_call>(*which), characters_of(c.key)};
         if (in.kind == key_value_call::get) return in;
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         in.value = characters_of(*c.value);
         return in;
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         std::string given = characters_of(c.value.value_or(recorded_value()));
         if (in.kind == key_value_call::get) return given;
-        if (c.has_value() && given != in.value)
-            return std::unexpected(recorded_errc::wrong_operation);
+        if (c.has_value() && given != in.value) return unexpected(recorded_errc::wrong_operation);
         return output();
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
@@ -138,19 +136,19 @@ struct calls_of<whole_set_model<recorded_value>> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"read", "add", "remove", "broadcast"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         input in{.kind = *which == 3 ? whole_set_call::add : static_cast<whole_set_call>(*which)};
         if (in.kind == whole_set_call::read) return in;
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         in.value = *c.value;
         return in;
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         const recorded_value found = c.value.value_or(recorded_value());
         if (in.kind != whole_set_call::read && c.has_result())
-            return std::unexpected(recorded_errc::wrong_operation);
+            return unexpected(recorded_errc::wrong_operation);
         if (in.kind != whole_set_call::read || found.is_nil()) return output();
-        if (!found.is_sequence()) return std::unexpected(recorded_errc::wrong_value);
+        if (!found.is_sequence()) return unexpected(recorded_errc::wrong_value);
         output all = found.elements();
         std::sort(all.begin(), all.end());
         all.erase(std::unique(all.begin(), all.end()), all.end());
@@ -167,14 +165,14 @@ struct calls_of<queue_model<recorded_value>> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"dequeue", "enqueue"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         if (*which == 0) return input();
-        if (!c.value.has_value()) return std::unexpected(recorded_errc::wrong_value);
+        if (!c.value.has_value()) return unexpected(recorded_errc::wrong_value);
         return input{queue_call::enqueue, *c.value};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind == queue_call::enqueue && c.has_result() && !c.reports_success())
-            return std::unexpected(recorded_errc::wrong_operation);
+            return unexpected(recorded_errc::wrong_operation);
         return in.kind == queue_call::dequeue && c.has_value() ? c.value : std::nullopt;
     }
     static std::optional<output> refused(const input& in) {
@@ -193,22 +191,22 @@ struct calls_of<counter_model> {
         static constexpr std::string_view names[] = {"read", "add",       "increment", "inc",
                                                      "incr", "decrement", "dec",       "decr"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         if (*which == 0) return input();
         const bool is_one = *which > 1 && !c.has_value();
         const auto by = is_one ? parsed<std::int64_t>(1) : number_of(c);
-        if (!by.has_value()) return std::unexpected(by.error());
+        if (!by.has_value()) return unexpected(by.error());
         // Sums wrap, and so does the negative of the least number.
         const auto negative = static_cast<std::int64_t>(0 - static_cast<std::uint64_t>(*by));
         return input{counter_call::add, *which > 4 ? negative : *by};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind != counter_call::read) {
-            if (c.has_result()) return std::unexpected(recorded_errc::wrong_operation);
+            if (c.has_result()) return unexpected(recorded_errc::wrong_operation);
             return std::nullopt;
         }
         const auto sum = number_of(c);
-        if (!sum.has_value()) return std::unexpected(sum.error());
+        if (!sum.has_value()) return unexpected(sum.error());
         return *sum;
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
@@ -229,11 +227,11 @@ struct calls_of<mutex_model> {
     static parsed<input> invoked(const recorded_call& c) {
         static constexpr std::string_view names[] = {"acquire", "release", "lock", "unlock"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         return static_cast<mutex_call>(*which % 2);
     }
     static parsed<output> answered(input, const recorded_call& c) {
-        if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+        if (may_be_refusal(c)) return unexpected(recorded_errc::wrong_value);
         return true;
     }
     static std::optional<output> refused(input) { return false; }
@@ -248,20 +246,20 @@ struct calls_of<lock_model> {
         static constexpr std::string_view names[] = {"acquire", "release", "expire",
                                                      "use",     "lock",    "unlock"};
         const auto which = index_of(c.name, names);
-        if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+        if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
         const auto kind = static_cast<lock_call>(*which % 4);
         if (kind == lock_call::acquire || kind == lock_call::expire) return input{kind};
         const auto token = number_of(c);
-        if (!token.has_value()) return std::unexpected(token.error());
+        if (!token.has_value()) return unexpected(token.error());
         return input{kind, static_cast<std::uint64_t>(*token)};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         if (in.kind != lock_call::acquire) {
-            if (may_be_refusal(c)) return std::unexpected(recorded_errc::wrong_value);
+            if (may_be_refusal(c)) return unexpected(recorded_errc::wrong_value);
             return output{.granted = true};
         }
         const auto token = number_of(c);
-        if (!token.has_value()) return std::unexpected(token.error());
+        if (!token.has_value()) return unexpected(token.error());
         return output{true, static_cast<std::uint64_t>(*token)};
     }
     static std::optional<output> refused(const input&) { return output(); }
@@ -277,20 +275,20 @@ struct calls_of<recorded_store> {
 
     static parsed<input> invoked(const recorded_call& c) {
         if (!c.value.has_value() || !c.value->is_sequence())
-            return std::unexpected(recorded_errc::wrong_value);
+            return unexpected(recorded_errc::wrong_value);
         input steps;
         for (const recorded_value& x : c.value->elements()) {
             const auto parts = x.elements();
-            if (parts.size() != 3) return std::unexpected(recorded_errc::wrong_value);
+            if (parts.size() != 3) return unexpected(recorded_errc::wrong_value);
             const auto which = index_of(parts[0].characters(), store_call_names);
-            if (!which.has_value()) return std::unexpected(recorded_errc::unknown_call);
+            if (!which.has_value()) return unexpected(recorded_errc::unknown_call);
             steps.push_back({static_cast<store_call>(*which % 3), parts[1], parts[2]});
         }
         return steps;
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
         const auto steps = invoked(c);
-        if (!steps.has_value()) return std::unexpected(steps.error());
+        if (!steps.has_value()) return unexpected(steps.error());
         output found;
         const bool fits =
             std::equal(in.begin(), in.end(), steps->begin(), steps->end(),
@@ -301,7 +299,7 @@ struct calls_of<recorded_store> {
                            return asked.kind == x.kind && asked.key == x.key &&
                                   (is_read || asked.value == x.value);
                        });
-        if (!fits) return std::unexpected(recorded_errc::wrong_operation);
+        if (!fits) return unexpected(recorded_errc::wrong_operation);
         return found;
     }
     static std::optional<output> refused(const input&) { return std::nullopt; }
@@ -314,7 +312,7 @@ struct calls_of<recorded_objects<M>> {
 
     static parsed<input> invoked(const recorded_call& c) {
         auto in = calls_of<M>::invoked(c);
-        if (!in.has_value()) return std::unexpected(in.error());
+        if (!in.has_value()) return unexpected(in.error());
         return input{c.key, std::move(*in)};
     }
     static parsed<output> answered(const input& in, const recorded_call& c) {
@@ -323,4 +321,4 @@ struct calls_of<recorded_objects<M>> {
     static std::optional<output> refused(const input& in) { return calls_of<M>::refused(in.call); }
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -11,7 +11,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// An add or a remove.
 struct set_write {
@@ -101,4 +101,4 @@ private:
         blocks_with_;  // of each element, once for each read that has it
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

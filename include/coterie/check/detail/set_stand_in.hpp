@@ -16,7 +16,7 @@
 #include <coterie/check/whole_set_model.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 template <class T>
 struct stand_in<whole_set_model<T>> : whole_set_model<T> {
@@ -223,4 +223,4 @@ private:
     bool has_removals_ = false;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -14,7 +14,7 @@
 #include <coterie/check/detail/held_bytes.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// Values by index. V: regular and hashable. Thread safety: an array and its copies belong to one thread.
 template <class V>
@@ -107,4 +107,4 @@ private:
     std::size_t bytes_ = 0;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

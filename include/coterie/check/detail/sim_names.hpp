@@ -23,7 +23,7 @@
 #include <coterie/check/versioned_access.hpp>
 #include <coterie/core/nothing.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 // NOLINTBEGIN(misc-unused-using-decls)
 using check::access_kind;
@@ -77,4 +77,4 @@ using check::writes_follow_reads;
 using coterie::nothing;
 // NOLINTEND(misc-unused-using-decls)
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

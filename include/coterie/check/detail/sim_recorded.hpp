@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string_view>
 
 #include <coterie/check/detail/sim_names.hpp>  // IWYU pragma: export
@@ -13,8 +12,9 @@
 #include <coterie/check/recorded.hpp>
 #include <coterie/check/recorded_error.hpp>
 #include <coterie/check/register_model.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 // NOLINTBEGIN(misc-unused-using-decls)
 using check::describe;
@@ -27,10 +27,10 @@ using check::recorded_error;
 using recorded_register = register_model<std::int64_t>;
 
 /// Reads a log of one register of whole numbers. Errors: those of check::parse_register_log(), and wrong_value.
-[[nodiscard]] inline std::expected<history_of<recorded_register>, recorded_error>
-parse_register_log(std::string_view text) {
+[[nodiscard]] inline expected<history_of<recorded_register>, recorded_error> parse_register_log(
+    std::string_view text) {
     const auto read = check::parse_register_log(text);
-    if (!read.has_value()) return std::unexpected(read.error());
+    if (!read.has_value()) return unexpected(read.error());
     history_of<recorded_register> numbers;
     for (const auto& op : *read) {
         bool fits = op.input.key.is_nil();
@@ -50,9 +50,9 @@ parse_register_log(std::string_view text) {
         }
         // The time of an event is its line.
         const auto line = static_cast<std::size_t>(op.invoked.time_since_epoch().count());
-        if (!fits) return std::unexpected(recorded_error{recorded_errc::wrong_value, line});
+        if (!fits) return unexpected(recorded_error{recorded_errc::wrong_value, line});
     }
     return numbers;
 }
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

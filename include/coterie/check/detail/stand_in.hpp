@@ -16,7 +16,7 @@
 #include <coterie/check/model.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 template <model M>
 struct recorded_objects;
@@ -132,4 +132,4 @@ struct stand_in<recorded_objects<M>> : stand_in<typename recorded_objects<M>::ba
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -13,7 +13,7 @@
 #include <coterie/check/model.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// States by number: each different one is kept once.
 template <model M>
@@ -102,4 +102,4 @@ private:
     std::size_t on_heap_ = 0;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

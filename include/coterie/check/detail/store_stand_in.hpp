@@ -10,7 +10,7 @@
 #include <coterie/check/detail/shared_array.hpp>
 #include <coterie/check/detail/stand_in.hpp>
 
-namespace coterie::inline v0::check {
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
 struct recorded_store;
 
@@ -57,4 +57,4 @@ private:
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::check
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check

@@ -10,7 +10,7 @@
 
 #include <coterie/core/printable.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// A number in decimal, a string in quotes, what has to_string(x) or x.to_string() by that, nothing as "nil".
 /// Control characters and invalid UTF-8 are escaped, because reports go to terminals.
@@ -45,4 +45,4 @@ std::string text_of(const std::optional<T>& x) {
     return x.has_value() ? text_of(*x) : "nil";
 }
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

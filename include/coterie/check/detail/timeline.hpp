@@ -17,7 +17,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 /// A set of slots: 64 a word.
 class slot_set {
@@ -182,4 +182,4 @@ private:
     index position_ = 0;
 };
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

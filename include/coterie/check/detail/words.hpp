@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::check::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
 constexpr bool is_digit(char c) noexcept { return c >= '0' && c <= '9'; }
 
@@ -114,4 +114,4 @@ inline bool append_decimal_number(std::string& out, std::string_view word) {
     return true;
 }
 
-}  // namespace coterie::inline v0::check::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::check::detail

@@ -9,7 +9,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,9 +18,10 @@
 #include <coterie/consensus/backup_error.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// With the high bit and the line ends, a transfer as text changes it.
 inline constexpr std::array backup_magic{std::byte{0x89}, std::byte{'C'},  std::byte{'B'},
@@ -73,7 +73,7 @@ template <class Source>
 class backup_reader {
 public:
     template <class T>
-    using result = std::expected<T, backup_error>;
+    using result = expected<T, backup_error>;
 
     explicit backup_reader(Source& source) noexcept : source_(&source) {}
 
@@ -81,21 +81,21 @@ public:
         std::vector<std::byte> bytes;
         while (bytes.size() < backup_head_bytes) {
             const auto more = read();
-            if (!more.has_value()) return std::unexpected(more.error());
+            if (!more.has_value()) return unexpected(more.error());
             if (more->empty()) break;
             bytes.insert(bytes.end(), more->begin(), more->end());
         }
         const auto magic = std::span(bytes).first(std::min(bytes.size(), backup_magic.size()));
         if (magic.empty() || !std::equal(magic.begin(), magic.end(), backup_magic.begin()))
-            return std::unexpected(backup_error{backup_errc::not_a_backup});
+            return unexpected(backup_error{backup_errc::not_a_backup});
         if (bytes.size() < backup_head_bytes) return truncated();
         const auto all = std::span<const std::byte>(bytes);
         if (crc32c(all.first(backup_head_bytes)) != crc32c_residue)
             return damaged("wrong checksum in the head", 0);
         reader r(all.subspan(backup_magic.size()));
         if (const auto version = r.fixed<std::uint8_t>(); version != backup_version)
-            return std::unexpected(backup_error{backup_errc::unsupported_version,
-                                                "version " + std::to_string(version)});
+            return unexpected(backup_error{backup_errc::unsupported_version,
+                                           "version " + std::to_string(version)});
         const backup_head head{.has_rows = r.boolean(), .label = r.fixed<std::uint32_t>()};
         if (!r.ok()) return damaged("invalid head", 0);
         frames_.add(0, all.subspan(backup_head_bytes));
@@ -113,7 +113,7 @@ public:
             if (next.what == kind::end) return read_end(next.header, offset);
             const result<void> done =
                 next.what == kind::rows ? take(std::move(next.rows)) : read_more();
-            if (!done.has_value()) return std::unexpected(done.error());
+            if (!done.has_value()) return unexpected(done.error());
         }
     }
 
@@ -123,14 +123,13 @@ public:
 
 private:
     [[nodiscard]] std::uint64_t consumed() const noexcept { return size_ - frames_.waiting(); }
-    [[nodiscard]] static std::unexpected<backup_error> damaged(const char* what,
-                                                               std::uint64_t offset) {
-        return std::unexpected(
+    [[nodiscard]] static unexpected<backup_error> damaged(const char* what, std::uint64_t offset) {
+        return unexpected(
             backup_error{backup_errc::damaged, what + (" at byte " + std::to_string(offset))});
     }
-    [[nodiscard]] std::unexpected<backup_error> truncated() const {
-        return std::unexpected(backup_error{
-            backup_errc::truncated, "expected more after " + std::to_string(size_) + " bytes"});
+    [[nodiscard]] unexpected<backup_error> truncated() const {
+        return unexpected(backup_error{backup_errc::truncated,
+                                       "expected more after " + std::to_string(size_) + " bytes"});
     }
 
     result<std::span<const std::byte>> read() {
@@ -144,7 +143,7 @@ private:
     }
     result<void> read_more() {
         const auto more = read();
-        if (!more.has_value()) return std::unexpected(more.error());
+        if (!more.has_value()) return unexpected(more.error());
         if (more->empty()) return truncated();
         frames_.add(frames_.end(), *more);
         return {};
@@ -156,7 +155,7 @@ private:
         const std::uint64_t size = consumed() + sizeof sum_;
         while (size_ <= size) {
             const auto more = read();
-            if (!more.has_value()) return std::unexpected(more.error());
+            if (!more.has_value()) return unexpected(more.error());
             if (more->empty()) break;
         }
         if (size_ < size) return truncated();
@@ -172,4 +171,4 @@ private:
     std::uint32_t last_bytes_ = 0;  // At the end they are the checksum of all.
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -4,7 +4,6 @@
 // The call objects (core/detail/call_front.hpp) for the commands and reads of `replicated`.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -14,8 +13,9 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class Machine>
 class submit_call : public coterie::detail::call_type<typename Machine::answer, raft_errc,
@@ -23,8 +23,8 @@ class submit_call : public coterie::detail::call_type<typename Machine::answer, 
 public:
     explicit submit_call(typename Machine::command command) : command_(std::move(command)) {}
 
-    std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
-                                                              auto& out) const {
+    expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                         auto& out) const {
         const auto number = state.submit(command_, now, out);
         if (number.has_value()) return *number;
         return this->not_applied(call_code_of(number.error()), number.error());
@@ -63,8 +63,8 @@ public:
         return waits_for_leader_ && why.cause.has_value() && *why.cause == raft_errc::no_leader;
     }
 
-    std::expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
-                                                              auto& out) const {
+    expected<std::uint64_t, call_error<raft_errc>> begin(auto& state, steady_time now,
+                                                         auto& out) const {
         const auto number = state.read(now, out);
         if (number.has_value()) return *number;
         // Any node may read, so the only leader that can be missing is that of the cluster.
@@ -96,7 +96,7 @@ private:
 template <class Value, class Cause>
 struct task_call : coterie::detail::call_type<Value, Cause, coterie::detail::call_effect::none> {
     template <class T>
-    [[nodiscard]] static call_result<T, Cause> with_call_error(std::expected<T, Cause> result) {
+    [[nodiscard]] static call_result<T, Cause> with_call_error(expected<T, Cause> result) {
         if (result.has_value()) return *std::move(result);
         call_errc code = call_errc::failed;
         if (result.error() == Cause::busy) code = call_errc::overloaded;
@@ -111,4 +111,4 @@ class backup_call;
 template <class Machine>
 class verify_call;
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

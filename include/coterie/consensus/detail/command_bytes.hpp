@@ -13,7 +13,7 @@
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// Whether the size of what a value owns is known without encoding it: the value has `held_bytes()`, or owns nothing, or
 /// is a text, a vector or a pair of such values.
@@ -133,4 +133,4 @@ template <class Command>
     return end_by_sum(entries, begin, bytes);
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

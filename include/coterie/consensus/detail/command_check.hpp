@@ -6,17 +6,17 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <expected>
 #include <type_traits>
 #include <vector>
 
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 class command_check {
 public:
@@ -35,7 +35,7 @@ public:
 
     /// Encodes a command and decodes it again. Errors: too_large, unreadable.
     template <class Command>
-    std::expected<void, raft_errc> operator()(const Command& c) {
+    expected<void, raft_errc> operator()(const Command& c) {
         if constexpr (std::is_integral_v<Command>) return {};
         bytes_.clear();
         writer w(bytes_);
@@ -48,7 +48,7 @@ public:
         const bool is_read = fits && codec<Command>::decode(r).has_value() && r.finish();
         if (bytes_.capacity() > most_kept) bytes_ = std::vector<std::byte>();
         if (is_read) return {};
-        return std::unexpected(fits ? raft_errc::unreadable : raft_errc::too_large);
+        return unexpected(fits ? raft_errc::unreadable : raft_errc::too_large);
     }
 
 private:
@@ -66,4 +66,4 @@ private:
     std::vector<std::byte> bytes_;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

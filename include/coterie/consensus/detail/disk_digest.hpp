@@ -11,7 +11,7 @@
 #include <coterie/consensus/detail/replica_digest.hpp>
 #include <coterie/consensus/state_store.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class R>
 digest_form disk_state::begin_digest(R& r) {
@@ -38,4 +38,4 @@ std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] 
     return store.failure().empty() ? digest : std::nullopt;
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -13,7 +13,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -30,15 +29,16 @@
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/failure_of.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// `R` is the `basic_replicated` that owns it.
 class disk_state {
 public:
     template <class R>
-    std::expected<void, decode_error> restore(R& r, const raft_snapshot& s);
+    expected<void, decode_error> restore(R& r, const raft_snapshot& s);
     /// Requires: the log was replayed.
     template <class R>
     [[nodiscard]] std::string problem(R& r) const;
@@ -133,7 +133,7 @@ private:
     template <class R>
     static void offer(R& r, const raft_snapshot& header);
     template <class R>
-    std::expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
+    expected<void, decode_error> import_state(R& r, std::span<const std::byte> state);
     template <class R>
     void prefetch(R& r);
     template <class R>
@@ -228,7 +228,7 @@ void disk_state::offer(R& r, const raft_snapshot& header) {
 // --- recovery --------------------------------------------------------------------------------------
 
 template <class R>
-std::expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot& s) {
+expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot& s) {
     if (std::equal(s.state.begin(), s.state.end(), marker.begin(), marker.end())) return {};
     // `problem` reports a store that must not be overwritten.
     const auto header = decode_header<R>(store_of(r).header());
@@ -241,11 +241,11 @@ std::expected<void, decode_error> disk_state::restore(R& r, const raft_snapshot&
 
 // Takes the snapshot of a state in memory: this node's last one, or that of a leader that has not moved to a store.
 template <class R>
-std::expected<void, decode_error> disk_state::import_state(R& r, std::span<const std::byte> state) {
+expected<void, decode_error> disk_state::import_state(R& r, std::span<const std::byte> state) {
     using machine = decltype(R::machine_);
     if constexpr (requires { typename machine::in_memory; }) {
         auto decoded = R::template decode_state<typename machine::in_memory>(state);
-        if (!decoded.has_value()) return std::unexpected(decoded.error());
+        if (!decoded.has_value()) return unexpected(decoded.error());
         store_of(r).erase_all();
         r.sessions_ = std::move(decoded->first);
         call_machine(r, "import_state", [&]() -> decltype(auto) {
@@ -473,4 +473,4 @@ void disk_state::stop(R& r, typename R::output& out) {
     out.events.push_back({event(event::storage_failed, r.raft_.applied())});
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -26,7 +26,7 @@
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class R>
 void disk_state::receive(R& r, const std::string& from, const typename R::message& m,
@@ -191,4 +191,4 @@ void disk_state::finish_copy(R& r, std::span<const std::byte> bytes) {
     installing_ = std::move(header);
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,8 +16,9 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// Returns what kind of error a refusal of Raft is.
 [[nodiscard]] constexpr call_errc call_code_of(raft_errc why) noexcept {
@@ -43,7 +43,7 @@ public:
         };
         if constexpr (requires { p.stopped_by(); }) {
             if (const std::optional<raft_errc> why = p.stopped_by())
-                return std::unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
+                return unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
             return p.with_log(now, out, poll_log);
         } else {
             return poll_log(p);
@@ -146,4 +146,4 @@ private:
     std::string successor_;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// Returns a == b.
 [[nodiscard, gnu::always_inline]] inline bool same_name(std::string_view a,
@@ -49,4 +49,4 @@ namespace coterie::inline v0::consensus::detail {
     }
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -16,7 +16,7 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// Writes numbers as a `writer` does. Requires: the buffer has room for them.
 class write_cursor {
@@ -124,4 +124,4 @@ private:
     const std::byte* end_ = nullptr;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

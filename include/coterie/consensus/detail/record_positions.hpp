@@ -10,7 +10,7 @@
 
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// The last entry of each record since the last snapshot. Where there are many, neighbours are taken together: a
 /// snapshot then covers a few records less than it could. At most 1,024 are kept.
@@ -54,4 +54,4 @@ private:
     std::vector<position> all_;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

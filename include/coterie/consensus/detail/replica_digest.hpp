@@ -18,7 +18,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// What a node has hashed. Digests of different forms say nothing about each other.
 enum class digest_form : std::uint8_t {
@@ -131,4 +131,4 @@ private:
     bool is_over_ = false;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

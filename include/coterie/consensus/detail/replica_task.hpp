@@ -12,7 +12,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 struct row_change;
 
@@ -78,4 +78,4 @@ struct replica_tasks {
 
 }  // namespace detail
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -17,7 +17,7 @@
 
 #include <coterie/consensus/detail/state_hash.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// `Store` is `state_store`, which holds one of these.
 class row_digest {
@@ -68,4 +68,4 @@ private:
     std::uint64_t sum_ = 0;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

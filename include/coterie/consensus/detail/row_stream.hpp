@@ -24,7 +24,7 @@
 #include <coterie/core/detail/snapshot_transfer.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 enum class frame_kind : std::uint8_t {
     rows = 1,
@@ -172,4 +172,4 @@ private:
     std::uint64_t end_ = 0;
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

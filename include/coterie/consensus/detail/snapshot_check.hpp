@@ -28,7 +28,7 @@
 #define COTERIE_DETAIL_HAS_PTHREADS 0
 #endif
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// At most one check in flight. A copy has none.
 class snapshot_check {
@@ -124,4 +124,4 @@ private:
     std::vector<job> job_;  // It holds none or one, whose address the thread has.
 };
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

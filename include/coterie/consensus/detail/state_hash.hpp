@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 [[nodiscard]] inline std::uint64_t state_hash(std::span<const std::byte> bytes,
                                               std::uint64_t seed = 0) noexcept {
@@ -28,4 +28,4 @@ namespace coterie::inline v0::consensus::detail {
     return seed;
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -6,7 +6,7 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/detail/snapshot_transfer.hpp>  // IWYU pragma: export
 
-namespace coterie::inline v0::consensus::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 using coterie::detail::transfer_backoff;
 using coterie::detail::transfer_failure;
@@ -21,4 +21,4 @@ using coterie::detail::transfer_window;
             .timeout = options.election_timeout};
 }
 
-}  // namespace coterie::inline v0::consensus::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

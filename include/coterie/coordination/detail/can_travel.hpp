@@ -13,7 +13,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 /// Returns whether the host sends and decodes the message, even if it grows by `growth` bytes.
 [[nodiscard]] inline bool can_travel(const store_message& m, const host_traits& host,
@@ -28,4 +28,4 @@ namespace coterie::inline v0::coordination::detail {
     return bytes.size() + growth <= most && decode<store_message>(bytes, host.limits).has_value();
 }
 
-}  // namespace coterie::inline v0::coordination::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

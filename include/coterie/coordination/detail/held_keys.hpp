@@ -18,7 +18,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 /// Returns whether a list of one key, or its changes, end with the key that this revision created. A key that was
 /// put again without a lease does not count, since it would outlive its holder.
@@ -87,4 +87,4 @@ private:
     steady_time due_ = steady_time::max();
 };
 
-}  // namespace coterie::inline v0::coordination::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

@@ -17,7 +17,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 /// Puts a key with each lease of its client.
 class registration_task {
@@ -102,4 +102,4 @@ inline void registration_task::take(const session_result& r, const task_context&
         c.tell({.what = client_event::committed, .revision = modified_});
 }
 
-}  // namespace coterie::inline v0::coordination::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

@@ -4,7 +4,6 @@
 // The call objects (core/detail/call_front.hpp) behind coordination/client_calls.hpp.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,8 +16,9 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 using coterie::detail::abandoned;
 using coterie::detail::call_effect;
@@ -27,12 +27,12 @@ using coterie::detail::call_effect;
 template <call_effect Effect>
 struct store_call : coterie::detail::call_type<client_event, store_errc, Effect> {
     using result = call_result<client_event, store_errc>;
-    using begun = std::expected<std::uint64_t, call_error<store_errc>>;
+    using begun = expected<std::uint64_t, call_error<store_errc>>;
 
     [[nodiscard]] static std::optional<result> take(const auto& /*hosted*/, const client_event& e) {
         const auto fail = [&](call_errc code, store_errc why) {
             const bool is_indeterminate = store_call::writes && why == store_errc::no_answer;
-            return std::unexpected(call_error<store_errc>{code, is_indeterminate, why, e.reason});
+            return unexpected(call_error<store_errc>{code, is_indeterminate, why, e.reason});
         };
         switch (e.what) {
             case client_event_kind::failed: return fail(call_errc::failed, e.error);
@@ -123,4 +123,4 @@ private:
     transaction transaction_;
 };
 
-}  // namespace coterie::inline v0::coordination::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

@@ -20,7 +20,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 /// Asks for what has changed, again and again.
 class watch_task {
@@ -130,4 +130,4 @@ private:
     bool is_done_ = false;
 };
 
-}  // namespace coterie::inline v0::coordination::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

@@ -19,7 +19,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::coordination::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
 /// A high-water mark, and the unused spans below it. No time is before 1970.
 struct worker_times {
@@ -94,4 +94,4 @@ struct worker_times {
     }
 };
 
-}  // namespace coterie::inline v0::coordination::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

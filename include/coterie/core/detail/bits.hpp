@@ -9,16 +9,30 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <type_traits>
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+/// Reverses the bytes of a number, as std::byteswap of C++23 does.
+template <std::unsigned_integral T>
+[[nodiscard]] constexpr T byteswap(T value) noexcept {
+#ifdef __GNUC__
+    if constexpr (sizeof(T) == 8) return __builtin_bswap64(value);
+    if constexpr (sizeof(T) == 4) return __builtin_bswap32(value);
+#endif
+    T reversed = 0;
+    for (std::size_t i = 0; i < sizeof(T); ++i)
+        reversed = static_cast<T>(reversed << 8 | (value >> (8 * i) & 0xFF));
+    return reversed;
+}
 
 /// Reads an unsigned integer stored in the given byte order from `sizeof(T)` bytes.
 template <std::unsigned_integral T, std::endian Order>
 [[nodiscard]] constexpr T load(const std::byte* from) noexcept {
     T value = 0;
-    if consteval {
+    if (std::is_constant_evaluated()) {
         for (std::size_t i = 0; i < sizeof(T); ++i) {
             const std::size_t at = Order == std::endian::big ? i : sizeof(T) - 1 - i;
             value = static_cast<T>(static_cast<std::uint64_t>(value) << 8 |
@@ -26,7 +40,7 @@ template <std::unsigned_integral T, std::endian Order>
         }
     } else {
         std::memcpy(&value, from, sizeof(T));
-        if constexpr (Order != std::endian::native) value = std::byteswap(value);
+        if constexpr (Order != std::endian::native) value = byteswap(value);
     }
     return value;
 }
@@ -34,13 +48,13 @@ template <std::unsigned_integral T, std::endian Order>
 /// Writes an unsigned integer to `sizeof(T)` bytes in the given byte order.
 template <std::endian Order, std::unsigned_integral T>
 constexpr void store(T value, std::byte* to) noexcept {
-    if consteval {
+    if (std::is_constant_evaluated()) {
         for (std::size_t i = 0; i < sizeof(T); ++i) {
             const std::size_t at = Order == std::endian::big ? sizeof(T) - 1 - i : i;
             to[at] = static_cast<std::byte>(static_cast<std::uint64_t>(value) >> (8 * i) & 0xFF);
         }
     } else {
-        if constexpr (Order != std::endian::native) value = std::byteswap(value);
+        if constexpr (Order != std::endian::native) value = byteswap(value);
         std::memcpy(to, &value, sizeof(T));
     }
 }
@@ -85,4 +99,4 @@ struct product128 {
 #endif
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Hashes a message in blocks of 64 bytes. `Algorithm` has the byte `order`, the `initial` state and `compress`.
 template <class Algorithm>
@@ -48,4 +48,4 @@ private:
     std::uint64_t size_ = 0;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -13,7 +13,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A value that stays where it is while its owner moves, or none. There is none once it was moved from.
 template <class T>
@@ -86,4 +86,4 @@ struct held_reader {
 /// Returns the T of a `held<T>`. It is an object, so that argument-dependent lookup cannot find it in a user's code.
 inline constexpr held_reader value_in{};
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -3,7 +3,6 @@
 
 // Gives a handle for other threads (adapt/asio_handle.hpp) access to the calls of a hosted protocol.
 
-#include <expected>
 #include <string>
 #include <utility>
 
@@ -11,9 +10,10 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct call_access {
     /// Begins one of several calls that share an output. Its caller is not on the stack, so an exception becomes its error.
@@ -27,10 +27,9 @@ struct call_access {
             target.tear_unless_intact();
             // A polled call may have done half of its work. A request is all or nothing while its protocol is intact.
             const bool may_be_applied = target.is_torn_ || Call::series == call_series::polled;
-            done(std::unexpected(
-                typename Call::error{.code = call_errc::exception,
-                                     .is_indeterminate = Call::writes && may_be_applied,
-                                     .reason = std::move(what)}));
+            done(unexpected(typename Call::error{.code = call_errc::exception,
+                                                 .is_indeterminate = Call::writes && may_be_applied,
+                                                 .reason = std::move(what)}));
         };
         try_catch([&] { id = target.begin_call(std::move(call), deadline, done); }, fail);
         return id;
@@ -47,4 +46,4 @@ struct call_access {
     }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

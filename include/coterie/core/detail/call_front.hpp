@@ -8,7 +8,7 @@
 // which derives from `call_type` and has one of two shapes.
 //
 // It ends with an event, which `hosted_calls::responses_in(event)` recognizes:
-//   std::expected<std::uint64_t, error> begin(P&, steady_time, output&);      // returns the number of the request
+//   expected<std::uint64_t, error> begin(P&, steady_time, output&);      // returns the number of the request
 //   std::optional<result> take(hosted<P>&, const event&);                     // empty: a later event ends it
 //   bool can_retry(const error&);                                             // optional; true: the host begins it again soon
 // Or it waits for a state that no event announces. The host then polls it:
@@ -19,14 +19,14 @@
 //   static void undo(P&, const Value&, steady_time, output&);
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// The values of `call_id::series`.
 enum class call_series : std::uint8_t {
@@ -66,14 +66,14 @@ struct call_type {
     static constexpr call_series series = Series;
 
     /// Returns the error of a call that was certainly not applied.
-    [[nodiscard]] static std::unexpected<error> not_applied(call_errc code, Cause cause,
-                                                            std::string reason = {}) {
-        return std::unexpected(error{code, false, std::move(cause), std::move(reason)});
+    [[nodiscard]] static unexpected<error> not_applied(call_errc code, Cause cause,
+                                                       std::string reason = {}) {
+        return unexpected(error{code, false, std::move(cause), std::move(reason)});
     }
     /// Returns the error of a call whose outcome is unknown.
-    [[nodiscard]] static std::unexpected<error> indeterminate(call_errc code, Cause cause,
-                                                              std::string reason = {}) {
-        return std::unexpected(error{code, true, std::move(cause), std::move(reason)});
+    [[nodiscard]] static unexpected<error> indeterminate(call_errc code, Cause cause,
+                                                         std::string reason = {}) {
+        return unexpected(error{code, true, std::move(cause), std::move(reason)});
     }
 };
 
@@ -102,4 +102,4 @@ struct calls_of<P, Front> {
     using type = typename P::template hosted_calls<Front>;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

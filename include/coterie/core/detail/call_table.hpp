@@ -17,11 +17,11 @@
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/host_timer.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 class host;
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class any_hosted;
 
@@ -107,4 +107,4 @@ private:
     std::map<std::uint64_t, call_id> moved_;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

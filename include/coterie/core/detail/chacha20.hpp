@@ -22,7 +22,7 @@
 #define COTERIE_DETAIL_UNROLL
 #endif
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct chacha20_input {
     std::span<const std::byte, 32> key;
@@ -231,7 +231,7 @@ inline void chacha20_sixteen_blocks(const chacha20_input& input,
                           out.last<chacha20_batch>());
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
 
 #undef COTERIE_DETAIL_INLINE
 #undef COTERIE_DETAIL_UNROLL

@@ -5,7 +5,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Returns `options`. Requires: options.find_bad() == nullptr.
 template <class Options>
@@ -14,4 +14,4 @@ template <class Options>
     return options;  // NOLINT(bugprone-return-const-ref-from-parameter): callers pass lvalues
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -13,7 +13,7 @@
 #include <atomic>
 #endif
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A reference count. It takes the compiler's builtins, since <atomic> costs more to compile than a CRDT may.
 class owner_count {
@@ -106,4 +106,4 @@ private:
     node* node_ = nullptr;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A read-only forward iterator.
 template <class Cursor>
@@ -53,4 +53,4 @@ private:
     Cursor at_{};
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -12,7 +12,7 @@
 
 #include <coterie/core/detail/unfused.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 // ln 2 in two parts: the first has so few digits that its multiples up to 1100 are exact.
 inline constexpr double ln2_high = 0x1.62e42fee00000p-1;
@@ -112,4 +112,4 @@ constexpr double exponential_of(double x) noexcept {
     return exponential_of_reduced(reduce_for_exponential(x));
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -13,7 +13,7 @@
 #include <coterie/core/detail/succeeds.hpp>
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Appends ": " and the text of an error, if its type has one.
 template <class Error>
@@ -46,4 +46,4 @@ template <class Call>
     }
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

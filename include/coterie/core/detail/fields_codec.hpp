@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <type_traits>
 #include <utility>
@@ -13,9 +12,10 @@
 
 #include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/detail/standard_codecs.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
@@ -155,7 +155,7 @@ struct fields_codec {
         out.finish();
     }
 
-    static std::expected<T, decode_error> decode(reader& r) {
+    static expected<T, decode_error> decode(reader& r) {
         T x = T();
         x.coterie_fields()([&](auto&... fields) {
             [[maybe_unused]] field_reader in(r, defaults(), sizeof...(fields));
@@ -197,4 +197,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

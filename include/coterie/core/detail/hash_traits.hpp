@@ -13,14 +13,14 @@
 
 #include <coterie/core/hashable.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// See core/hash_key.hpp.
 struct hash_key;
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 concept hashed_as_word = (std::integral<T> || std::is_enum_v<T>) && sizeof(T) <= 8;
@@ -166,4 +166,4 @@ consteval bool has_own_hash_inside() {
     }
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -14,7 +14,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 class any_hosted;
 struct host_access;
@@ -68,4 +68,4 @@ void observe(host_observer& observer, const any_hosted& p, const Event& e) {
     }
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

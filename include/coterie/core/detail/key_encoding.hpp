@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 // It is no member of a writer, because a user's `token_of` or `hash` calls `encode`, which makes a writer of its own.
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local bool is_encoding_key = false;
@@ -32,4 +32,4 @@ struct key_encoding : scoped_flag {
     explicit key_encoding(bool is_on = true) noexcept : scoped_flag(is_encoding_key, is_on) {}
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

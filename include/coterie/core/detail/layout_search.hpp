@@ -5,15 +5,15 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <utility>
 
 #include <coterie/core/decode_error.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/reader.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Finds the release whose layout some bytes have, by reading them in each.
 ///
@@ -109,14 +109,14 @@ private:
 
 /// Reads a value from all bytes that are left, in the layout of whichever release wrote them.
 template <class T>
-constexpr std::expected<T, decode_error> read_to_end(reader& r) {
+constexpr expected<T, decode_error> read_to_end(reader& r) {
     for (layout_search search(r);;) {
         auto x = r.read<T>();
         (void)r.finish();
         if (!search.is_settled()) continue;
-        if (!r.ok()) return std::unexpected(r.error());
+        if (!r.ok()) return unexpected(r.error());
         return x;
     }
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,23 +14,22 @@
 #include <vector>
 
 #include <coterie/core/detail/record_frame.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
-using log_result = std::expected<T, record_log_error>;
+using log_result = expected<T, record_log_error>;
 
-inline std::unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
-                                                   std::uint64_t offset = 0) {
-    return std::unexpected(
-        record_log_error{.code = code, .file = std::move(file), .offset = offset});
+inline unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
+                                              std::uint64_t offset = 0) {
+    return unexpected(record_log_error{.code = code, .file = std::move(file), .offset = offset});
 }
 
 /// Returns the error for durable records that a file no longer has. Its text says what to do, in the place of an option.
-inline std::unexpected<record_log_error> missing_records(std::string file,
-                                                         std::uint64_t offset = 0) {
+inline unexpected<record_log_error> missing_records(std::string file, std::uint64_t offset = 0) {
     auto error = log_error(record_log_errc::missing, std::move(file), offset);
     error.error().option =
         "restore the newest content of this file, or treat the whole directory as a lost disk";
@@ -98,7 +96,7 @@ public:
             return failed(path, gone.error());
         std::uint64_t size = 0;
         const auto done = put(path, size, header.encode());
-        if (!done.has_value()) return std::unexpected(done.error());
+        if (!done.has_value()) return unexpected(done.error());
         return size;
     }
 
@@ -137,11 +135,11 @@ public:
     void remove(const std::string& path) { (void)files_->remove(path); }
 
 private:
-    std::unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
+    unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
         if (cause == file_errc::too_many_open)
             return log_error(record_log_errc::too_many_open, path);
         unusable_ = true;
-        return std::unexpected(
+        return unexpected(
             record_log_error{.code = record_log_errc::files_failed, .file = path, .cause = cause});
     }
 
@@ -150,4 +148,4 @@ private:
     bool unusable_ = false;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

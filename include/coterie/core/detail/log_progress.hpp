@@ -14,7 +14,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,10 +23,11 @@
 #include <coterie/core/detail/log_files.hpp>
 #include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/detail/segment_reader.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// What is durable of a record log. None of the numbers ever decreases.
 struct log_progress {
@@ -54,10 +54,10 @@ public:
         file_window<Files> file(files.files(), files.path(name), size);
         const auto salt = read_header(file, kind, 0);
         if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
-        if (!salt.has_value()) return std::unexpected(salt.error());
+        if (!salt.has_value()) return unexpected(salt.error());
         for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
             const auto entry = file.view(at, entry_size);
-            if (!entry.has_value()) return std::unexpected(entry.error());
+            if (!entry.has_value()) return unexpected(entry.error());
             const auto number = [&entry](std::size_t offset) {
                 return load<std::uint64_t, std::endian::little>(entry->data() + offset);
             };
@@ -85,7 +85,7 @@ public:
         const std::string fresh = files.path(new_name);
         auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
         auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
-                                     : std::unexpected(size.error());
+                                     : unexpected(size.error());
         if (done.has_value()) done = files.publish(fresh, files.path(name));
         if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
         size_ = *size;
@@ -115,4 +115,4 @@ private:
     std::uint64_t size_ = 0;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -15,7 +15,7 @@
 
 #include <coterie/core/fields.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Orders the rounds. Round 0 means none.
 struct ballot {
@@ -99,4 +99,4 @@ private:
     bool is_phase_2_ = false;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

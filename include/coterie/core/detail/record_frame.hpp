@@ -23,7 +23,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// The beginning of a file of a record log.
 struct log_file_header {
@@ -93,4 +93,4 @@ struct record_frame {
     }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -14,7 +14,7 @@
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/hash_key.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Rows by hash; none is built at first. A regular type, but for ==.
 class row_index {
@@ -112,4 +112,4 @@ private:
     hash_key key_;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

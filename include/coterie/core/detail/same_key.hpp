@@ -10,7 +10,7 @@
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/hash_key.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Returns a hash that is equal for all keys that are the same.
 template <class T>
@@ -48,4 +48,4 @@ struct key_equality {
     bool operator()(const T& a, const T& b) const { return detail::is_same_key(a, b); }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -13,7 +13,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// See core/codec.hpp. A type can have a codec only where that header is included, and it costs too much to compile here.
 template <class T>
@@ -67,4 +67,4 @@ template <class T>
     return a < b;
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -8,7 +8,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,10 +18,11 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/log_files.hpp>
 #include <coterie/core/detail/record_frame.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A window on a file, which moves forward as it is read.
 template <file_system Files>
@@ -43,7 +43,7 @@ public:
             begin_ = offset;
             if (const auto done = read(offset, held_); !done.has_value()) {
                 held_.clear();
-                return std::unexpected(done.error());
+                return unexpected(done.error());
             }
         }
         return std::span<const std::byte>(held_).subspan(static_cast<std::size_t>(offset - begin_),
@@ -54,7 +54,7 @@ public:
     log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
         const auto got = files_->read(path_, offset, into);
         if (got.has_value() && *got == into.size()) return {};
-        return std::unexpected(
+        return unexpected(
             record_log_error{.code = record_log_errc::files_failed,
                              .file = path_,
                              .cause = got.has_value() ? file_errc::io_error : got.error()});
@@ -74,7 +74,7 @@ log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::
     constexpr std::size_t size = log_file_header::size;
     if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
     const auto bytes = file.view(0, size);
-    if (!bytes.has_value()) return std::unexpected(bytes.error());
+    if (!bytes.has_value()) return unexpected(bytes.error());
     const auto found = bytes->template first<size>();
     if (!log_file_header::is_whole(found)) return log_error(record_log_errc::damaged, file.path());
     if (found[7] > log_file_header::version)
@@ -95,7 +95,7 @@ public:
                                            std::uint64_t first) {
         file_window<Files> file(files, std::move(path), size);
         const auto salt = read_header(file, 'r', first);
-        if (!salt.has_value()) return std::unexpected(salt.error());
+        if (!salt.has_value()) return unexpected(salt.error());
         return segment_reader(std::move(file), *salt, first);
     }
 
@@ -106,7 +106,7 @@ public:
         const std::optional<std::span<const std::byte>> none;
         while (file_.size() - offset_ >= header_size) {
             const auto header = file_.view(offset_, header_size);
-            if (!header.has_value()) return std::unexpected(header.error());
+            if (!header.has_value()) return unexpected(header.error());
             const auto frame = record_frame::decode(salt_, header->template first<header_size>());
             if (!frame.has_value()) return none;
             if (frame->is_mark()) {
@@ -118,7 +118,7 @@ public:
             if (frame->number != number_ || frame->size > file_.size() - offset_ - header_size)
                 return none;
             const auto whole = file_.view(offset_, header_size + frame->size);
-            if (!whole.has_value()) return std::unexpected(whole.error());
+            if (!whole.has_value()) return unexpected(whole.error());
             const auto record = whole->subspan(header_size);
             if (crc32c(record, salt_) != frame->sum) return none;
             synced_ = std::max(synced_, frame->synced());
@@ -132,7 +132,7 @@ public:
     /// The same of a record that was there before. Errors: damaged, files_failed.
     log_result<std::span<const std::byte>> next_whole() {
         const auto found = next();
-        if (!found.has_value()) return std::unexpected(found.error());
+        if (!found.has_value()) return unexpected(found.error());
         const std::optional<std::span<const std::byte>>& record = *found;
         if (!record.has_value()) return log_error(record_log_errc::damaged, path(), offset_);
         return *record;
@@ -149,7 +149,7 @@ public:
         std::uint64_t synced = synced_;
         for (std::uint64_t at = offset_; file_.size() - at >= header_size; ++at) {
             const auto header = file_.view(at, header_size);
-            if (!header.has_value()) return std::unexpected(header.error());
+            if (!header.has_value()) return unexpected(header.error());
             const auto number = load<std::uint64_t, std::endian::little>(header->data() + 8);
             if (number < number_ || number > last) continue;
             const auto frame = record_frame::decode(salt_, header->template first<header_size>());
@@ -175,4 +175,4 @@ private:
     std::uint64_t synced_;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

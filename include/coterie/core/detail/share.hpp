@@ -9,7 +9,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// The largest relative error of a share.
 inline constexpr double share_noise = 0x1p-48;
@@ -38,4 +38,4 @@ inline constexpr double share_noise = 0x1p-48;
     return static_cast<std::int32_t>(most_of_share(x, 1000));
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -15,7 +15,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A plain value with the functions of a std::atomic, for one owner.
 template <class T>
@@ -116,4 +116,4 @@ struct shared_by_threads {
     }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -14,7 +14,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A part of std::vector, with room for `Inline` elements without an allocation.
 ///
@@ -194,4 +194,4 @@ private:
     std::uint32_t capacity_ = inline_capacity;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -21,7 +21,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// What a transfer takes from the options of its protocol.
 struct transfer_limits {
@@ -199,4 +199,4 @@ inline void add_part(std::vector<std::byte>& state, std::span<const std::byte> p
     state.insert(state.end(), fresh.begin(), fresh.end());
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

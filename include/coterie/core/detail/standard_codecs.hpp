@@ -12,16 +12,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
-#include <expected>
 #include <span>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// The codec of a type for which `codec` has no specialisation. It is empty if the type is not supported.
 template <class T>
@@ -37,7 +37,7 @@ struct number_codec {
     static constexpr void encode(writer& w, T x) {
         codec<Number>::encode(w, static_cast<Number>(x));
     }
-    static constexpr std::expected<T, decode_error> decode(reader& r) {
+    static constexpr expected<T, decode_error> decode(reader& r) {
         return r.result(static_cast<T>(r.value<Number>()));
     }
 };
@@ -62,7 +62,7 @@ struct real_codec {
         return magnitude > Infinity ? Nan : bits;
     }
     static constexpr void encode(writer& w, Real x) { w.fixed(canonical(std::bit_cast<Bits>(x))); }
-    static constexpr std::expected<Real, decode_error> decode(reader& r) {
+    static constexpr expected<Real, decode_error> decode(reader& r) {
         const Bits bits = r.fixed<Bits>();
         if (bits != canonical(bits)) return r.fail(decode_errc::invalid_value);
         return r.result(std::bit_cast<Real>(bits));
@@ -86,7 +86,7 @@ struct default_codec<Duration<Rep, Period>> {
     using type = Duration<Rep, Period>;
 
     static constexpr void encode(writer& w, const type& x) { codec<Rep>::encode(w, x.count()); }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
+    static constexpr expected<type, decode_error> decode(reader& r) {
         return r.result(type(r.value<Rep>()));
     }
 };
@@ -102,7 +102,7 @@ struct default_codec<Time<Clock, Duration>> {
     static constexpr void encode(writer& w, const type& x) {
         codec<Duration>::encode(w, x.time_since_epoch());
     }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
+    static constexpr expected<type, decode_error> decode(reader& r) {
         return r.result(type(r.value<Duration>()));
     }
 };
@@ -173,9 +173,9 @@ struct container_codec {
         }
     }
 
-    static std::expected<C, decode_error> decode(reader& r) {
+    static expected<C, decode_error> decode(reader& r) {
         const std::size_t size = r.count();
-        if (!count_memory(r, size)) return std::unexpected(r.error());
+        if (!count_memory(r, size)) return unexpected(r.error());
         C x;
         std::span<const std::byte> previous;
         for (std::size_t i = 0; i < size; ++i) {
@@ -185,7 +185,7 @@ struct container_codec {
             const auto bytes = r.read_since(begin);
             const bool is_sorted = !unordered_container<C> || compare_bytes(previous, bytes) <= 0;
             if (!is_sorted || !append(x, *std::move(element)))
-                return std::unexpected(decode_error{decode_errc::invalid_value, begin});
+                return unexpected(decode_error{decode_errc::invalid_value, begin});
             previous = bytes;
         }
         if constexpr (forward_container<C>) x.reverse();
@@ -267,7 +267,7 @@ struct default_codec<Tuple<T...>> {
             (codec<T>::encode(w, get<I>(x)), ...);
         }(std::index_sequence_for<T...>());
     }
-    static constexpr std::expected<Tuple<T...>, decode_error> decode(reader& r) {
+    static constexpr expected<Tuple<T...>, decode_error> decode(reader& r) {
         // Braces evaluate their elements from left to right.
         return r.result(Tuple<T...>{r.value<T>()...});
     }
@@ -298,11 +298,11 @@ struct default_codec<Variant<T...>> {
             ((x.index() == I ? write(w, get<I>(x)) : void()), ...);
         }(std::index_sequence_for<T...>());
     }
-    static constexpr std::expected<type, decode_error> decode(reader& r) {
+    static constexpr expected<type, decode_error> decode(reader& r) {
         const std::uint64_t index = r.varint();
         if (index >= sizeof...(T)) return r.fail(decode_errc::unsupported_version);
         return [&]<std::size_t... I>(std::index_sequence<I...>) {
-            using read_function = std::expected<type, decode_error> (*)(reader&);
+            using read_function = expected<type, decode_error> (*)(reader&);
             constexpr read_function readers[] = {&read<I, T>...};
             return readers[index](r);
         }(std::index_sequence_for<T...>());
@@ -319,10 +319,10 @@ private:
     }
 
     template <std::size_t I, class U>
-    static constexpr std::expected<type, decode_error> read(reader& r) {
+    static constexpr expected<type, decode_error> read(reader& r) {
         if constexpr (encodable<U>) {
             auto x = r.read<U>();
-            if (!x.has_value()) return std::unexpected(x.error());
+            if (!x.has_value()) return unexpected(x.error());
             return type(std::in_place_index<I>, *std::move(x));
         } else {
             read_field_count(r, 0);
@@ -331,4 +331,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

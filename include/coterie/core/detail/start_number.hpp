@@ -13,7 +13,7 @@
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Returns a number, never 0, for the start of the node `name` at `now`.
 ///
@@ -28,4 +28,4 @@ namespace coterie::inline v0::detail {
     return rng(boot, name, static_cast<std::uint64_t>(now.time_since_epoch().count()))() | 1;
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

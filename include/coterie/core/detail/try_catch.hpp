@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// Calls `work()`. If that throws, calls `caught()` while the exception is the current one.
 template <class Work, class Caught>
@@ -52,4 +52,4 @@ decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
     return "an exception of an unknown type";
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -7,7 +7,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// A text that holds the name of a type. Compilers spell it differently.
 template <class T>
@@ -32,4 +32,4 @@ template <class T>
     return &tag == &tag_of<T> || std::strcmp(tag.name, tag_of<T>.name) == 0;
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

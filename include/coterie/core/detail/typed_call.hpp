@@ -4,7 +4,6 @@
 // Joins a call object (core/detail/call_front.hpp) with its callback, for the table of calls in flight.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,8 +11,9 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/detail/call_table.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class Hosted, class Call, class Done>
 class typed_call final : public any_call {
@@ -26,7 +26,7 @@ public:
             return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
         } else {
             auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
-            if (!number.has_value()) return conclude(std::unexpected(std::move(number.error())));
+            if (!number.has_value()) return conclude(unexpected(std::move(number.error())));
             request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
             return request_;
         }
@@ -58,7 +58,7 @@ public:
         error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
         // The error of the last attempt tells why the time was not enough.
         if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
-        result_.emplace(std::unexpect, std::move(why));
+        result_.emplace(unexpect, std::move(why));
     }
 
     void complete() override {
@@ -86,4 +86,4 @@ private:
     std::optional<result> result_;
 };
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

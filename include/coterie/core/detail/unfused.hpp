@@ -10,6 +10,7 @@
 // For the library's own headers. It costs no instruction where nothing would be fused.
 
 #include <cstddef>
+#include <type_traits>
 
 #include <coterie/core/detail/platform.hpp>
 
@@ -24,7 +25,7 @@
 #define COTERIE_ROUND(x) static_cast<void>(x)
 #endif
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// True if the compiler keeps to the arithmetic as written. It does not with -ffast-math.
 template <class...>
@@ -38,7 +39,7 @@ inline constexpr bool is_arithmetic_exact =
 
 /// The product as a double, whatever is done with it.
 [[nodiscard]] constexpr double unfused(double product) noexcept {
-    if !consteval {
+    if (!std::is_constant_evaluated()) {
         COTERIE_ROUND(product);
     }
     return product;
@@ -65,4 +66,4 @@ inline void add_multiple(double* target, double factor, const double* row,
 
 #undef COTERIE_ROUND
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

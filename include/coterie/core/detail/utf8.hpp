@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// The first character of a text, and how many bytes it takes.
 struct character {
@@ -69,4 +69,4 @@ constexpr void append_escape(std::string& out, char32_t code) {
     if (code >= 0x100) out.push_back('}');
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

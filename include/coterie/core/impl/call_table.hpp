@@ -19,7 +19,7 @@
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hosted.hpp>
 
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
     const std::uint64_t serial = ++host_->last_call_;
@@ -164,4 +164,4 @@ inline void call_table::complete_deferred() {
         host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -12,7 +12,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline void host::keep_exception() {
     ++status_.exceptions;
@@ -59,4 +59,4 @@ inline void host::halt_in_destructor() {
         halt("the host was destroyed");
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

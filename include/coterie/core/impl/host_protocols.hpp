@@ -4,7 +4,6 @@
 // How a host adds its protocols, finds them, and reports their status. core/host.hpp includes this header.
 
 #include <cstddef>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +13,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/host_traits.hpp>
@@ -23,7 +23,7 @@
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline host_status host::status() const noexcept {
     host_status all = status_;
@@ -66,12 +66,12 @@ inline host_traits host::traits_for(std::string_view protocol_name, group_commit
 }
 
 template <hostable_protocol P>
-std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     assert_own_thread();
     if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
-        return std::unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
+        return unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
     if (find_any(protocol_name) != nullptr)
-        return std::unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
+        return unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
     group_commit* log = nullptr;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
@@ -79,7 +79,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
         if (opened.has_value()) {
             log = new group_commit(*opened);
         } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
-            return std::unexpected(opened.error());
+            return unexpected(opened.error());
         }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
@@ -97,7 +97,7 @@ std::expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, 
             detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
         if (!recovered.has_value()) {
             delete added;
-            return std::unexpected(std::move(recovered.error()));
+            return unexpected(std::move(recovered.error()));
         }
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
@@ -149,4 +149,4 @@ inline bool host::is_flushed() const {
     return true;
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

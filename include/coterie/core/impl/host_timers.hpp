@@ -17,7 +17,7 @@
 #include <coterie/core/host_timer.hpp>
 #include <coterie/core/hosted.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline host_timer host::set_timer(steady_time when, callback<void()> f) {
     assert_own_thread();
@@ -110,4 +110,4 @@ inline void host::arm() {
     set_alarm(next);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -19,7 +19,7 @@
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
 template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
@@ -138,4 +138,4 @@ inline void detail::any_hosted::tear() {
     host_->on_protocol_failure();
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

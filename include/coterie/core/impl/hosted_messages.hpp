@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,12 +16,13 @@
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
                           const decode_limits& limits) {
@@ -73,7 +73,7 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
         return;
     }
     // A codec that throws has changed nothing, so its message only counts as undecodable.
-    std::optional<std::expected<message, decode_error>> m;
+    std::optional<expected<message, decode_error>> m;
     if (r.ok()) host_->run_guarded([&] { m.emplace(codec_type::decode(r, version)); });
     if (!m.has_value() || !m->has_value() || !r.finish()) {
         ++host_->status_.undecodable;
@@ -152,4 +152,4 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
     host_->transmit(m.to, m.via, packet_, label);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -14,7 +14,7 @@
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 namespace detail {
 
@@ -104,4 +104,4 @@ void hosted<P>::tell(const event& e) {
     host_->run_guarded([&] { handler_(e); });
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

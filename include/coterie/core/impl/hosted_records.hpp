@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -14,6 +13,7 @@
 
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/detail/failure_of.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/hosted.hpp>
@@ -22,19 +22,19 @@
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-std::expected<void, host_error> hosted<P>::recover() {
+expected<void, host_error> hosted<P>::recover() {
     if (log_ == nullptr) return {};
     any_record_log& log = log_->log();
     const auto refuse = [](std::string what, const auto& error) {
         error.append_to(what += ": ");
-        return std::unexpected(host_error{host_errc::bad_record, std::move(what)});
+        return unexpected(host_error{host_errc::bad_record, std::move(what)});
     };
     if (log.covered() > 0) {
         const auto bytes = log.read_snapshot();
-        if (!bytes.has_value()) return std::unexpected(storage_error(bytes.error()));
+        if (!bytes.has_value()) return unexpected(storage_error(bytes.error()));
         reader r(*bytes, detail::own_limits);
         const auto found = decode_version<typename P::snapshot>(r);
         if (!found.has_value()) return refuse("snapshot", found.error());
@@ -46,7 +46,7 @@ std::expected<void, host_error> hosted<P>::recover() {
             auto why = detail::failure_of("restore", [&]() -> decltype(auto) {
                 return protocol_.restore(log.covered(), *found);
             });
-            if (why) return std::unexpected(host_error{host_errc::bad_record, *std::move(why)});
+            if (why) return unexpected(host_error{host_errc::bad_record, *std::move(why)});
         }
     }
     std::optional<host_error> bad;
@@ -63,15 +63,15 @@ std::expected<void, host_error> hosted<P>::recover() {
         if (why) bad = {host_errc::bad_record, "record " + std::to_string(number) + ": " + *why};
         return !why;
     });
-    if (bad.has_value()) return std::unexpected(*std::move(bad));
-    if (!read.has_value()) return std::unexpected(storage_error(read.error()));
+    if (bad.has_value()) return unexpected(*std::move(bad));
+    if (!read.has_value()) return unexpected(storage_error(read.error()));
     if constexpr (requires { protocol_.storage_problem(); }) {
         if (std::string why = protocol_.storage_problem(); !why.empty())
-            return std::unexpected(host_error{host_errc::storage, std::move(why)});
+            return unexpected(host_error{host_errc::storage, std::move(why)});
     }
     // The repair comes last, so that the files of a later program stay as they are.
     if (const auto repaired = log.repair(); !repaired.has_value())
-        return std::unexpected(storage_error(repaired.error()));
+        return unexpected(storage_error(repaired.error()));
     durable_ = log.next() - 1;
     return {};
 }
@@ -113,7 +113,7 @@ inline void host::write(detail::any_hosted& p) {
 }
 
 inline void host::finish_store(detail::any_hosted& p,
-                               const std::expected<void, record_log_error>& result) {
+                               const expected<void, record_log_error>& result) {
     if (has_log() && (p.problem_.has_value() || !result.has_value()))
         observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
@@ -131,4 +131,4 @@ inline void host::finish_store(detail::any_hosted& p,
     p.persisted(durable);
 }
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// A number of any type, as its sign and its magnitude.
 class amount {
@@ -63,4 +63,4 @@ private:
     bool is_exact_ = true;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -5,15 +5,15 @@
 // an undo log and other containers have a journal, so both take time proportional to the change. Counters, registers
 // and a user's own types are compared with a copy.
 
-#include <expected>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
 #include <coterie/crdt/detail/journal.hpp>  // IWYU pragma: export
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Compares a value with a copy. Unless `keep` is called, its end restores that copy.
 template <class Value>
@@ -27,7 +27,7 @@ public:
     }
 
     /// Returns the delta of all that was done.
-    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
+    [[nodiscard]] expected<Value, crdt_errc> finish() {
         // A replica only grows, so what was taken away comes back.
         if (!(before_ <= *value_)) value_->merge(before_);
         return value_->delta_since(before_);
@@ -60,14 +60,14 @@ using transaction = typename transaction_for<Value>::type;
 
 /// Calls `f(value)` within the transaction of that value. Returns: the delta, or the error of f.
 template <delta_lattice Value, class F>
-std::expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
+expected<Value, crdt_errc> apply_change(transaction<Value>& work, Value& value, F& f) {
     if constexpr (lendable<Value>) {
         return work.call(f);
     } else {
         const auto merge = [&value](const Value& returned) { value.merge(returned); };
-        if (const auto error = call_change(f, value, merge)) return std::unexpected(*error);
+        if (const auto error = call_change(f, value, merge)) return unexpected(*error);
         return work.finish();
     }
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -18,7 +18,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// The number of dots in a block.
 inline constexpr std::uint64_t block_dots = 512;
@@ -166,4 +166,4 @@ constexpr block_mask slots_between(std::uint64_t number, std::uint64_t first,
     return mask;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

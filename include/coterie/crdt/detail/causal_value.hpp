@@ -5,7 +5,6 @@
 // in the same way, and can be values of an or_map. For the library's own headers.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -13,6 +12,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
@@ -20,7 +20,7 @@
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// The base of a replicated value `Derived` over a store.
 template <class Derived, class Store, replica_name Replica>
@@ -169,9 +169,9 @@ protected:
     }
 
     /// The name of the next event of `r`.
-    [[nodiscard]] std::expected<dot<Replica>, crdt_errc> next_event(const Replica& r) const {
+    [[nodiscard]] expected<dot<Replica>, crdt_errc> next_event(const Replica& r) const {
         const auto event = state_.context.next(r);
-        if (!event.has_value()) return std::unexpected(crdt_errc::dots_exhausted);
+        if (!event.has_value()) return unexpected(crdt_errc::dots_exhausted);
         return *event;
     }
 
@@ -301,16 +301,16 @@ public:
 
     /// Calls `f(value)`, and merges a value that it returns. Returns: the delta of all of that, or an error.
     template <class F>
-    std::expected<Value, crdt_errc> call(F& f) {
+    expected<Value, crdt_errc> call(F& f) {
         std::optional<Value> returned;
         const auto error =
             call_change(f, *value_, [&](Value&& x) { returned.emplace(std::move(x)); });
-        if (error.has_value()) return std::unexpected(*error);
+        if (error.has_value()) return unexpected(*error);
         return finish(returned);
     }
 
     /// Merges a value that the function has returned. Returns: the delta of all that was done, or an error.
-    std::expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
+    expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
             // A replica only grows, so an assignment counts as a merge.
@@ -325,7 +325,7 @@ public:
             value_->merge(*returned);
             causal_access::state(delta) = log_.delta_of(state);
         }
-        if (const auto cause = log_.refusal()) return std::unexpected(*cause);
+        if (const auto cause = log_.refusal()) return unexpected(*cause);
         return delta;
     }
 
@@ -370,8 +370,8 @@ void encode_causal(writer& w, const Value& value) {
 
 /// Reads the context, then the store, whose dots must all be in it, each once. `how` goes to the store's decoder.
 template <causal Value, class... How>
-std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
-    std::expected<Value, decode_error> value;
+expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
+    expected<Value, decode_error> value;
     auto& state = causal_access::state(*value);
     state.context = r.value<typename Value::context_type>();
     if constexpr (requires { state.store().decode_here(r, state.context); }) {
@@ -387,13 +387,13 @@ std::expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
             r.fail(decode_errc::invalid_value);
     }
     state.prepare_to_share_context();
-    if (!r.ok()) value = std::unexpected(r.error());
+    if (!r.ok()) value = unexpected(r.error());
     return value;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
 
-namespace coterie::inline v0 {
+namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The context, then the store, whose dots must all be in it, each once.
 template <crdt::detail::causal Value>
@@ -401,9 +401,9 @@ template <crdt::detail::causal Value>
              crdt::detail::is_store_encodable<typename Value::store_type>)
 struct codec<Value> {
     static void encode(writer& w, const Value& value) { crdt::detail::encode_causal(w, value); }
-    static std::expected<Value, decode_error> decode(reader& r) {
+    static expected<Value, decode_error> decode(reader& r) {
         return crdt::detail::decode_causal<Value>(r);
     }
 };
 
-}  // namespace coterie::inline v0
+}  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -5,15 +5,15 @@
 // the result matters in two cases only: an error cancels the update, and a value of the same type is merged.
 
 #include <concepts>
-#include <expected>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
 #include <coterie/core/detail/succeeds.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/error.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 // libc++ 22 cannot be asked whether void converts to an optional.
 template <class Result>
@@ -31,11 +31,11 @@ template <class Value, class F, class Take>
 std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
     using result = std::invoke_result_t<F&, Value&>;
     using plain = std::remove_cvref_t<result>;
-    constexpr bool returns_value = std::convertible_to<result, std::expected<Value, crdt_errc>>;
+    constexpr bool returns_value = std::convertible_to<result, expected<Value, crdt_errc>>;
     static_assert(returns_value || !takes_a_copy<std::remove_const_t<F>, result, Value>,
                   "the function of an update changes a copy of the value: take it by reference");
     if constexpr (returns_value) {
-        std::expected<Value, crdt_errc> returned = f(value);
+        expected<Value, crdt_errc> returned = f(value);
         if (!returned.has_value()) return returned.error();
         take(std::move(*returned));
         return {};
@@ -56,4 +56,4 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
     }
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

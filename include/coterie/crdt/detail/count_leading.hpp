@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// How many elements at the beginning have a property that no later one has. Complexity: logarithmic.
 template <class Array, class Property>
@@ -23,4 +23,4 @@ std::size_t count_leading(const Array& elements, Property has_it) {
     return first;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

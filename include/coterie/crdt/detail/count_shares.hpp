@@ -27,7 +27,7 @@
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// The tables of a counter. A counter that may be written through them loses the bound of its value.
 struct counter_access {
@@ -168,4 +168,4 @@ template <shareable Value, replica_name Replica>
     return true;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

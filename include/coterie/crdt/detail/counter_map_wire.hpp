@@ -13,14 +13,14 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/count_shares.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Reads the counts of a share.
 template <shareable Counter>
@@ -68,7 +68,7 @@ struct counter_map_codec {
         w.version(envelope_version);
         encode_causal(w, map);
     }
-    static std::expected<Map, decode_error> decode(reader& r) {
+    static expected<Map, decode_error> decode(reader& r) {
         if (has_version(r)) {
             (void)r.fixed<std::uint16_t>();
             if (r.version(envelope_version) != envelope_version)
@@ -82,7 +82,7 @@ struct counter_map_codec {
     }
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
 
 /// Each count as a varint; whether a counter is carried; that counter, which is not empty.
 template <coterie::encodable Counter>
@@ -94,7 +94,7 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
         w.boolean(s.carried.has_value());
         if (s.carried.has_value()) encode_to(w, s.carried.read());
     }
-    static std::expected<share, decode_error> decode(reader& r) {
+    static expected<share, decode_error> decode(reader& r) {
         share s = crdt::detail::decode_counts<Counter>(r);
         if (r.boolean()) {
             crdt::detail::decode_carried(r, s);

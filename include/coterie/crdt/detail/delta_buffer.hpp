@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// The peers that are to get a delta. By default these are all.
 template <class Address>
@@ -112,4 +112,4 @@ private:
     std::uint64_t first_unjoined_ = 0;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

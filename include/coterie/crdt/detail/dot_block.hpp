@@ -13,7 +13,7 @@
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using coterie::detail::held;
 using coterie::detail::value_in;
@@ -157,4 +157,4 @@ std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
     return count;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -29,7 +29,7 @@
 #include <coterie/crdt/detail/dot_block.hpp>
 #include <coterie/crdt/detail/seen_of.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot;
@@ -590,4 +590,4 @@ private:
     const held<T>* end_ = nullptr;  // of the block
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -17,7 +17,7 @@
 #include <coterie/crdt/detail/run_codec.hpp>
 #include <coterie/crdt/detail/seen_of.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T, replica_name Replica>
 void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
@@ -125,4 +125,4 @@ bool decode_columns(reader& r, const causal_context<Replica>& context,
     return r.ok();
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -32,7 +32,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot;
@@ -563,4 +563,4 @@ private:
     copy_on_write<Store> shared_;  // stands for own_, where it has a value
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -31,7 +31,7 @@
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot;
@@ -547,4 +547,4 @@ private:
     dot_columns<T, Replica>::cursor at_;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

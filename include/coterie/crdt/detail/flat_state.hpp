@@ -8,7 +8,7 @@
 
 #include <coterie/crdt/wire_type.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Whether a type has a fixed depth, and takes memory in proportion to its encoding: a number, an id, a string, or one
 /// of the library's CRDTs of these.
@@ -20,4 +20,4 @@ template <template <class...> class Crdt, class... T>
     requires(is_library_template(Crdt<T...>::type_on_wire))
 inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -5,13 +5,13 @@
 // with a copy would do the same, but would cost the size of the container for each update.
 
 #include <concepts>
-#include <expected>
 #include <optional>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/error.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// What was done to a value.
 template <class Value>
@@ -125,7 +125,7 @@ public:
     }
 
     /// Returns the delta of all that was done. An assignment counts as a merge, since a replica only grows.
-    [[nodiscard]] std::expected<Value, crdt_errc> finish() {
+    [[nodiscard]] expected<Value, crdt_errc> finish() {
         if (journal_.before.has_value()) {
             journal_.later.merge(value_->delta_since(*journal_.before));
             *value_ = std::move(*journal_.before);
@@ -143,4 +143,4 @@ private:
     bool is_kept_ = false;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

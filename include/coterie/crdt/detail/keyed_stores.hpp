@@ -18,7 +18,7 @@
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Under which key a dot is: the address of that key's entry. So it is one type for all stores of the same replicas, and
 /// compiled once.
@@ -657,4 +657,4 @@ private:
     dot_index<Replica> index_;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

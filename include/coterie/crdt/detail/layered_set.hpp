@@ -10,7 +10,7 @@
 
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// A sorted set that only grows. A regular type. A change invalidates iterators and pointers.
 template <class T>
@@ -149,4 +149,4 @@ private:
     place other_;  // in the other layer
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

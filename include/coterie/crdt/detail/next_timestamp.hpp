@@ -9,7 +9,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// A timestamp that has a successor.
 template <class T>
@@ -27,4 +27,4 @@ template <countable_timestamp T>
     }
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -13,7 +13,7 @@
 
 #include <coterie/crdt/anti_entropy_message.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// The sender's side of a transfer.
 class outgoing_parts {
@@ -78,4 +78,4 @@ private:
     std::uint64_t arrived_ = 0;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -22,7 +22,7 @@
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Counters in a row, both ends included.
 struct counter_run {
@@ -155,4 +155,4 @@ inline counter_runs decode_runs(reader& r) {
     return runs;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

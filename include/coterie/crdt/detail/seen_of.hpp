@@ -13,7 +13,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::causal_context;
 using causality::dot_range;
@@ -83,4 +83,4 @@ private:
     std::span<const dot_range<Replica>> cloud_;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

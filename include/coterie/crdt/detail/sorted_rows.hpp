@@ -17,7 +17,7 @@
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/detail/count_leading.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using coterie::detail::boxed;
 using coterie::detail::copy_on_write;
@@ -428,4 +428,4 @@ private:
     std::size_t chunk_ = 0;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -5,18 +5,18 @@
 
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <optional>
 #include <tuple>
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/apply_change.hpp>
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class T>
 concept crdt_struct = requires { typename T::coterie_crdt_tag; };
@@ -122,7 +122,7 @@ class struct_transaction {
 public:
     explicit struct_transaction(Struct& value) : fields_(detail::fields_of(value)) {}
 
-    [[nodiscard]] std::expected<Struct, crdt_errc> finish() {
+    [[nodiscard]] expected<Struct, crdt_errc> finish() {
         Struct delta;
         std::optional<crdt_errc> error;
         const auto collect = [&error](auto& work, auto& field) {
@@ -134,7 +134,7 @@ public:
             }
         };
         detail::for_each_field(collect, fields_, detail::fields_of(delta));
-        if (error.has_value()) return std::unexpected(*error);
+        if (error.has_value()) return unexpected(*error);
         return delta;
     }
 
@@ -151,4 +151,4 @@ struct transaction_for<Struct> {
     using type = struct_transaction<Struct>;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -14,7 +14,7 @@
 #include <coterie/crdt/anti_entropy_message.hpp>
 #include <coterie/crdt/detail/part_transfer.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class State, class Address>
 struct sync_peer {
@@ -81,4 +81,4 @@ struct sync_peer {
     }
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

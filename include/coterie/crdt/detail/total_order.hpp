@@ -12,6 +12,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <type_traits>
 #include <utility>
 
@@ -19,7 +20,7 @@
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// What is known of the order of a type. A type has the last kind that one of its parts has.
 enum class order_kind : std::uint8_t {
@@ -42,7 +43,7 @@ concept has_partial_ordering = requires(const T& x) {
 struct any_member {
     template <class Member>
     operator Member() const {  // NOLINT(google-explicit-constructor)
-        std::unreachable();
+        std::abort();
     }
 };
 
@@ -51,7 +52,7 @@ template <order_kind Most, class... Outer>
 struct member_up_to {
     template <class Member>
     operator Member() const {  // NOLINT(google-explicit-constructor)
-        std::unreachable();
+        std::abort();
     }
     template <class Member>
         requires(order_kind_of<Member, Outer...>() > Most)
@@ -163,4 +164,4 @@ constexpr bool loses_tie(const T& a, const T& b) {
     }
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

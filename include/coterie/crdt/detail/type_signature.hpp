@@ -27,7 +27,7 @@
 #include <coterie/crdt/wire_type.hpp>
 
 // Declarations are enough here, and the headers of the clocks would make envelope.hpp much larger.
-namespace coterie::inline v0::causality {
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// See causality/hybrid_timestamp.hpp and its neighbours.
 class hybrid_timestamp;
@@ -44,19 +44,19 @@ class causal_context;
 template <std::regular Value, replica_name Replica>
 class dotted_version_vector_set;
 
-}  // namespace coterie::inline v0::causality
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
 // The codecs of core/fields.hpp. A program without that header has no type that they encode.
-namespace coterie::inline v0::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
 struct default_codec;
 template <class T>
 struct fields_codec;
 
-}  // namespace coterie::inline v0::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// The tags that are no CRDT. They are stored, so their numbers never change.
 enum class type_tag : std::uint8_t {
@@ -88,7 +88,7 @@ enum class type_tag : std::uint8_t {
     enclosing = 120,
 };
 
-static_assert(!is_assigned(wire_type{std::to_underlying(type_tag::opaque)}));
+static_assert(!is_assigned(wire_type{static_cast<std::uint8_t>(type_tag::opaque)}));
 
 /// Returns the number of template arguments of a CRDT. A struct, or one of a user, has the signature of its codec
 /// as its child.
@@ -131,17 +131,17 @@ struct type_node {
         return tag == type_tag::fields || tag == type_tag::variant;
     }
     [[nodiscard]] constexpr bool is_crdt() const noexcept {
-        return is_assigned(wire_type{std::to_underlying(tag)});
+        return is_assigned(wire_type{static_cast<std::uint8_t>(tag)});
     }
     [[nodiscard]] constexpr std::size_t children() const noexcept {
-        if (is_crdt()) return child_count(wire_type{std::to_underlying(tag)});
+        if (is_crdt()) return child_count(wire_type{static_cast<std::uint8_t>(tag)});
         if (is_extensible()) return static_cast<std::size_t>(number);
         if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
         return tag >= type_tag::list && tag != type_tag::enclosing ? 1 : 0;
     }
 
     void write(writer& w) const {
-        w.fixed(std::to_underlying(tag));
+        w.fixed(static_cast<std::uint8_t>(tag));
         if (has_number() || is_extensible()) w.varint(number);
         if (tag == type_tag::duration) w.varint(denominator);
     }
@@ -282,7 +282,7 @@ struct crdt_arguments<Type, Crdt<First, Rest...>> {
 template <class L, class... Outer>
 void write_crdt_signature(writer& w) {
     constexpr wire_type type = L::type_on_wire;
-    w.fixed(std::to_underlying(type));
+    w.fixed(static_cast<std::uint8_t>(type));
     if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
         crdt_arguments<type, L>::template write<Outer...>(w);
     } else {
@@ -368,7 +368,7 @@ inline void check_tree(reader& own, reader& r) noexcept {
 inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
     reader own(expected);
     const type_node root = type_node::read(own);
-    if (r.fixed<std::uint8_t>() != std::to_underlying(root.tag))
+    if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(root.tag))
         (void)r.fail(decode_errc::invalid_value);
     for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
 }
@@ -382,4 +382,4 @@ inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept 
     return false;
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

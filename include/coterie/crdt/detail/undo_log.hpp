@@ -13,7 +13,7 @@
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using causality::dot_range;
 
@@ -167,4 +167,4 @@ private:
     mutable bool has_refused_ = false;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -6,7 +6,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <utility>
@@ -14,12 +13,13 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/basic_anti_entropy.hpp>
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 /// Returns whether a delta exceeds the default limits of a message, but not those of parts, which admit any stored value.
 template <delta_lattice State, std::regular Address>
@@ -63,10 +63,10 @@ void anti_entropy<State, Address>::send_part(peer& p, anti_entropy_part part, st
 }
 
 template <delta_lattice State, std::regular Address>
-std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
+expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        output& out) {
     if constexpr (encodable<State>) {
         hear_of(from, m.session, now);
         from.reads_parts = true;
@@ -99,4 +99,4 @@ void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& 
     send_part(p, p.outgoing->next(offset, options_.max_part_bytes), p.outgoing->since(), out);
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

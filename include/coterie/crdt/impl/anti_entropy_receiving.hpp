@@ -5,21 +5,21 @@
 
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/basic_anti_entropy.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
-std::expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
+expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        output& out) {
     peer* const sender = find(from);
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
     if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
@@ -62,7 +62,7 @@ std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const pe
 }
 
 template <delta_lattice State, std::regular Address>
-std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
+unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
     switch (cause) {
         case error::unknown_peer: ++counts_.refused_unknown_peer; break;
         case error::never_sent: ++counts_.refused_never_sent; break;
@@ -71,7 +71,7 @@ std::unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error ca
         case error::too_large:
         case error::undecodable_parts: ++counts_.refused_parts; break;
     }
-    return std::unexpected(cause);
+    return unexpected(cause);
 }
 
 template <delta_lattice State, std::regular Address>
@@ -119,4 +119,4 @@ void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, cons
     if (from.received < up_to) from.received = up_to;
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -13,7 +13,7 @@
 #include <coterie/crdt/basic_anti_entropy.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::tick(steady_time now, output& out) {
@@ -149,4 +149,4 @@ anti_entropy_status anti_entropy<State, Address>::status() const noexcept {
     return now;
 }
 
-}  // namespace coterie::inline v0::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

@@ -9,14 +9,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/bits128.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 inline constexpr std::string_view crockford_alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 inline constexpr std::size_t crockford_size = 26;
@@ -69,7 +69,7 @@ constexpr void crockford_encode(const bits128& bits, std::span<char, crockford_s
 
 /// Reads 26 characters; the length is right.
 template <crockford_aliases Aliases>
-constexpr std::expected<bits128, parse_error> crockford_decode(std::string_view text) noexcept {
+constexpr expected<bits128, parse_error> crockford_decode(std::string_view text) noexcept {
     const auto value = [text](std::size_t i) -> std::uint64_t {
         return crockford_values<Aliases>[static_cast<unsigned char>(text[i])];
     };
@@ -86,12 +86,12 @@ constexpr std::expected<bits128, parse_error> crockford_decode(std::string_view 
     if (seen > 31 || value(0) > 7) [[unlikely]] {
         std::size_t at = 0;
         if (value(0) > 7 && value(0) < 32)
-            return std::unexpected(parse_error{parse_errc::out_of_range, 0});
+            return unexpected(parse_error{parse_errc::out_of_range, 0});
         while (value(at) < 32) ++at;
-        return std::unexpected(parse_error{parse_errc::invalid_character, at});
+        return unexpected(parse_error{parse_errc::invalid_character, at});
     }
     return bits128{first << 26 | second >> 14,
                    second << 50 | third << 10 | value(24) << 5 | value(25)};
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

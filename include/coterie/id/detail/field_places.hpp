@@ -8,7 +8,7 @@
 
 #include <coterie/id/layout.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// A string that can be a template argument.
 template <std::size_t N>
@@ -54,4 +54,4 @@ consteval bool has_time_above(field_role role) {
 template <class Layout, fixed_string Name>
 concept has_field = field_index<Layout>(Name.view()) < Layout::fields.size();
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

@@ -9,14 +9,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/bits128.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 inline constexpr std::string_view hex_alphabet = "0123456789abcdef";
 inline constexpr std::size_t uuid_size = 36;
@@ -64,8 +64,8 @@ constexpr void uuid_encode(const bits128& bits, std::span<char, uuid_size> out) 
 
 /// Reads 32 digits, with hyphens between their groups or in one piece; the length is right.
 /// Positions in errors are counted from `offset`.
-constexpr std::expected<bits128, parse_error> uuid_decode(std::string_view text, bool hyphens,
-                                                          std::size_t offset) noexcept {
+constexpr expected<bits128, parse_error> uuid_decode(std::string_view text, bool hyphens,
+                                                     std::size_t offset) noexcept {
     const auto value = [text](std::size_t at) -> std::uint64_t {
         return hex_values[static_cast<unsigned char>(text[at])];
     };
@@ -84,9 +84,9 @@ constexpr std::expected<bits128, parse_error> uuid_decode(std::string_view text,
     if (seen > 15 || !split) [[unlikely]] {
         std::size_t at = 0;
         while (hyphens && is_uuid_hyphen(at) ? text[at] == '-' : value(at) < 16) ++at;
-        return std::unexpected(parse_error{parse_errc::invalid_character, offset + at});
+        return unexpected(parse_error{parse_errc::invalid_character, offset + at});
     }
     return bits;
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

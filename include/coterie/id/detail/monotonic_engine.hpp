@@ -12,17 +12,17 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fork.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/monotonic_options.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// How the number `high`, `low` of an id is shared out between key, tail and counter. The drawing beside
 /// monotonic_engine::state shows it for each kind of id.
@@ -61,7 +61,7 @@ public:
 
     /// The next number, without waiting.
     template <class Shape>
-    std::expected<typename Shape::id, id_error> try_next() noexcept {
+    expected<typename Shape::id, id_error> try_next() noexcept {
         const auto now = clock_.now();
         state* const s = state_.get();
         if (s != nullptr && in_window(*s, now)) [[likely]] {
@@ -73,7 +73,7 @@ public:
 
     /// The next number, after waiting where the policy says so.
     template <class Shape>
-    std::expected<typename Shape::id, id_error> next() {
+    expected<typename Shape::id, id_error> next() {
         // The way of almost all calls once more, so that the id is built where it is returned.
         const auto now = clock_.now();
         state* const s = state_.get();
@@ -86,10 +86,10 @@ public:
 
     /// Fills `out`, on one reading of the clock for as many as its unit has.
     template <class Shape>
-    std::expected<void, id_error> next_n(std::span<typename Shape::id> out) {
+    expected<void, id_error> next_n(std::span<typename Shape::id> out) {
         for (std::size_t i = 0; i < out.size();) {
             const auto first = next<Shape>();
-            if (!first.has_value()) return std::unexpected(first.error());
+            if (!first.has_value()) return unexpected(first.error());
             out[i++] = *first;
             state& s = *state_.get();
             while (i < out.size() && bump<Shape>(s) == step::done) out[i++] = last<Shape>(s);
@@ -264,13 +264,13 @@ private:
 
     /// Begins a key with a fresh tail.
     template <class Shape>
-    std::expected<typename Shape::id, id_error> begin(state& s, std::int64_t key) noexcept {
+    expected<typename Shape::id, id_error> begin(state& s, std::int64_t key) noexcept {
         if (key >> Shape::key_fraction >> 48 != 0) {
-            return std::unexpected(id_error{id_errc::time_exhausted});
+            return unexpected(id_error{id_errc::time_exhausted});
         }
         std::uint32_t high = 0;
         std::uint64_t low = 0;
-        if (!draw(s, high) || !draw(s, low)) return std::unexpected(id_error{id_errc::no_entropy});
+        if (!draw(s, high) || !draw(s, low)) return unexpected(id_error{id_errc::no_entropy});
         high &= Shape::high_tail_mask;
         low &= Shape::low_mask;
         if (options_.headroom || Shape::counter) {
@@ -287,10 +287,10 @@ private:
     }
 
     template <class Shape, class Time>
-    std::expected<typename Shape::id, id_error> try_next_slowly(Time now) noexcept;
+    expected<typename Shape::id, id_error> try_next_slowly(Time now) noexcept;
 
     template <class Shape, class Time>
-    [[gnu::noinline]] std::expected<typename Shape::id, id_error> next_slowly(Time now) {
+    [[gnu::noinline]] expected<typename Shape::id, id_error> next_slowly(Time now) {
         auto id = try_next_slowly<Shape>(now);
         if (id.has_value() || !waits_for(options_.clock, id.error().code)) return id;
         return with_waiting(options_.clock, sleeper_, [this] { return try_next<Shape>(); });
@@ -306,10 +306,10 @@ private:
 
 template <class Clock, class Entropy, class Sleeper>
 template <class Shape, class Time>
-std::expected<typename Shape::id, id_error>
-monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(Time now) noexcept {
+expected<typename Shape::id, id_error> monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(
+    Time now) noexcept {
     const auto fail = [](id_errc code, std::chrono::nanoseconds retry_after = {}) {
-        return std::unexpected(id_error{code, retry_after});
+        return unexpected(id_error{code, retry_after});
     };
     state* const s = state_.acquire();
     if (s == nullptr) return fail(id_errc::no_memory);
@@ -330,7 +330,7 @@ monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(Time now) noexcept {
     // Go on with the last id's tail, unless the clock is too far behind it ...
     const auto refuse_new = [&](std::chrono::nanoseconds behind) {
         if (s->next_key >> Shape::key_fraction >> 48 != 0) return fail(id_errc::time_exhausted);
-        return std::unexpected(
+        return unexpected(
             used_up(options_.clock, allowed_, behind, until<Shape>(s->next_key, now)));
     };
     if (settled && key < last_key) {
@@ -359,4 +359,4 @@ monotonic_engine<Clock, Entropy, Sleeper>::try_next_slowly(Time now) noexcept {
     return refuse_new({});
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

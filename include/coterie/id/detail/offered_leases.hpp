@@ -13,7 +13,7 @@
 
 #include <coterie/id/lease.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// Remembers the largest fencing token of each worker id, and which of them are from before a fork.
 class offered_leases {
@@ -63,4 +63,4 @@ private:
     bool has_inherited_unlisted_ = false;
 };
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

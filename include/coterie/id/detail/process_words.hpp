@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 #include <type_traits>
 
 #include <coterie/core/clock.hpp>
@@ -19,7 +20,15 @@
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/id/layout.hpp>
 
-namespace coterie::inline v0::id::detail {
+// Both language modes share the words, or two generators of one worker in a mixed program would repeat ids.
+namespace coterie::COTERIE_DETAIL_SHARED_ABI::id::detail {
+
+template <std::uint64_t Number, std::size_t Size>
+COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_words[Size]{};
+
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// A clock that is known to show the machine's time. Any other may be a test's, whose generators must be independent.
 template <class Clock, class C = std::remove_cvref_t<Clock>>
@@ -33,7 +42,13 @@ consteval std::uint64_t layout_number() {
     const auto add = [&](auto x) {
         number = coterie::detail::mix64(number + 1 + static_cast<std::uint64_t>(x));
     };
-    for (const char* c = coterie::detail::text_with_name_of<Layout>(); *c != 0; ++c) add(*c);
+    // The name must not depend on the language mode, which adds this to the inline namespace.
+    constexpr std::string_view mode = "_cxx20";
+    std::string_view name = coterie::detail::text_with_name_of<Layout>();
+    for (; !name.empty(); name.remove_prefix(1)) {
+        if (name.starts_with(mode)) name.remove_prefix(mode.size());
+        add(name.front());
+    }
     // Types in unnamed namespaces may have the same name.
     add(unit_ms<Layout>);
     add(Layout::epoch.time_since_epoch().count());
@@ -44,9 +59,6 @@ consteval std::uint64_t layout_number() {
     return number;
 }
 
-template <std::uint64_t Number, std::size_t Size>
-COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_words[Size]{};
-
 /// Returns the word of a worker. With more than 16 node bits, two workers may share one. Their ids still differ.
 template <class Layout>
 std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
@@ -54,9 +66,9 @@ std::atomic<std::uint64_t>& process_word(std::uint64_t worker) noexcept {
     constexpr std::size_t size = bits < 13 ? std::size_t{8} << bits : 65'536;
     // Two compilers spell a name differently. If one program has code of both, the linker merges this pointer.
     static constinit std::atomic<std::uint64_t>* words =
-        process_words<layout_number<Layout>(), size>;
+        v0::id::detail::process_words<layout_number<Layout>(), size>;
     // An odd factor gives each worker its own word. A factor above 8 puts neighbours into different cache lines.
     return words[(bits <= 16 ? worker * 9 : coterie::detail::mix64(worker)) % size];
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/block_hash.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 struct sha1_algorithm {
     using state = std::array<std::uint32_t, 5>;
@@ -38,4 +38,4 @@ struct sha1_algorithm {
 
 using sha1 = coterie::detail::block_hash<sha1_algorithm>;
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

@@ -14,30 +14,30 @@
 //   Text::read(text, bits, level)      they are not there, or where the text is none
 
 #include <cstddef>
-#include <expected>
 #include <span>
 #include <string_view>
+#include <type_traits>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/error.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// The id of bits that were read, or the error.
 template <class Id>
-constexpr std::expected<Id, parse_error> id_of(
-    const std::expected<bits128, parse_error>& bits) noexcept {
-    if (!bits.has_value()) return std::unexpected(bits.error());
+constexpr expected<Id, parse_error> id_of(const expected<bits128, parse_error>& bits) noexcept {
+    if (!bits.has_value()) return unexpected(bits.error());
     return Id::from_words(bits->high, bits->low);
 }
 
 /// Reads a text strictly.
 template <class Id, class Text>
-constexpr std::expected<Id, parse_error> parse_id(std::string_view text) noexcept {
+constexpr expected<Id, parse_error> parse_id(std::string_view text) noexcept {
     if (text.size() != Text::size) return wrong_length(text.size(), Text::size);
-    if !consteval {
+    if (!std::is_constant_evaluated()) {
         if (bits128 fast; Text::read(text, fast, best_text_level()))
             return Id::from_words(fast.high, fast.low);
     }
@@ -53,7 +53,7 @@ template <class Text>
 /// Writes a text. Returns: its end.
 template <class Text>
 constexpr char* write_id(const bits128& bits, std::span<char, Text::size> out) noexcept {
-    if consteval {
+    if (std::is_constant_evaluated()) {
         Text::encode(bits, out);
     } else {
         if (!Text::write(bits, out, best_text_level())) [[unlikely]]
@@ -70,4 +70,4 @@ consteval Id id_literal(const char* text, std::size_t size) {
     return *id;
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail

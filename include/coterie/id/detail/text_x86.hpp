@@ -29,7 +29,7 @@
 #include <coterie/id/detail/crockford.hpp>
 #include <coterie/id/detail/hex.hpp>
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// How texts are written and read; a processor that has one level has those before it.
 enum class text_level : std::uint8_t {
@@ -38,12 +38,12 @@ enum class text_level : std::uint8_t {
     avx512_vbmi,
 };
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail
 
 // Not on Windows: there g++ does not align the stack for 32-byte registers (GCC bug 54412).
 #if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// The best level of this processor. Before the runtime library has looked at it: portable.
 [[nodiscard]] inline text_level best_text_level() noexcept {
@@ -454,11 +454,11 @@ inline bool read_uuid_text(std::string_view text, bits128& out,
     return x86::read_uuid_avx2(&text.front(), out);
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail
 
 #else
 
-namespace coterie::inline v0::id::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 [[nodiscard]] constexpr text_level best_text_level() noexcept { return text_level::portable; }
 
@@ -476,6 +476,6 @@ constexpr bool read_uuid_text(std::string_view, bits128&, text_level = {}) noexc
     return false;
 }
 
-}  // namespace coterie::inline v0::id::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail
 
 #endif

@@ -13,7 +13,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/replay_window.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 /// A broadcast that is passed on.
 struct queued_broadcast {
@@ -100,4 +100,4 @@ private:
     std::vector<heard> heard_;  // by origin
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

@@ -10,7 +10,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 /// A time for each of the rows 0, 1, 2, ... The order of rows that are due at the same time follows from the calls alone.
 /// Complexity: logarithmic; `first` and `due` are constant.
@@ -89,4 +89,4 @@ private:
     std::vector<row> heap_;  // none is due before the one at half its place
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

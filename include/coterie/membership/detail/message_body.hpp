@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 /// Bytes, up to `room` of them inside the object. A regular type.
 class message_body {
@@ -59,4 +59,4 @@ private:
     };
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

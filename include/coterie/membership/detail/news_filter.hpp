@@ -13,7 +13,7 @@
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/hash_key.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 /// Hashes of some pieces of news that have come before. New ones take the place of old ones.
 ///
@@ -63,4 +63,4 @@ private:
     std::vector<std::uint32_t> seen_;
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

@@ -6,13 +6,13 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include <coterie/core/detail/paxos.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/core/versioned_codec.hpp>
@@ -20,7 +20,7 @@
 #include <coterie/membership/roster.hpp>
 #include <coterie/membership/swim_message.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 using coterie::detail::ballot;
 
@@ -74,7 +74,7 @@ struct resolver_message {
     friend bool operator==(const resolver_message&, const resolver_message&) = default;
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail
 
 template <>
 struct coterie::versioned_codec<coterie::membership::detail::resolver_message> {
@@ -92,7 +92,7 @@ struct coterie::versioned_codec<coterie::membership::detail::resolver_message> {
         if (const auto* const body = std::get_if<roster_message>(&m.body))
             codec<roster_message>::encode(w, *body);
     }
-    static std::expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+    static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
         if (version == 1) return r.result(message{r.value<membership::swim_message>()});
         auto body = r.value<roster_message>();
         if (body.kind > membership::detail::roster_kind::chosen)

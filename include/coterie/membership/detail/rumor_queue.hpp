@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 /// Row numbers, ordered by how often they were sent. Each is there once: newer news of a member replaces the old one.
 ///
@@ -144,4 +144,4 @@ private:
     std::size_t size_ = 0;
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

@@ -21,7 +21,7 @@
 #include <coterie/membership/roster.hpp>
 #include <coterie/membership/split_brain.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 using name_set = std::set<std::string, std::less<>>;
 
@@ -91,4 +91,4 @@ private:
     std::optional<lease_majority> lease_;
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

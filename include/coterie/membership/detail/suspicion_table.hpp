@@ -15,7 +15,7 @@
 #include <coterie/membership/detail/deadline_heap.hpp>
 #include <coterie/membership/swim_timing.hpp>
 
-namespace coterie::inline v0::membership::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 
 /// How long a suspicion lasts. See `suspicion_time`.
 struct suspicion_terms {
@@ -93,4 +93,4 @@ private:
     deadline_heap deadlines_;
 };
 
-}  // namespace coterie::inline v0::membership::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail

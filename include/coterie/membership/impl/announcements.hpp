@@ -17,7 +17,7 @@
 #include <coterie/membership/swim_message.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 std::vector<std::byte> basic_swim<M>::encode_own_profile() const {
@@ -85,4 +85,4 @@ void basic_swim<M>::pass_gossip_times(steady_time t) {
     gossip_at_ = saturating_add(gossip_at_, passed * options_.gossip_interval);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

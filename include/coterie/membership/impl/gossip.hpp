@@ -21,7 +21,7 @@
 #include <coterie/membership/swim_message.hpp>
 #include <coterie/membership/swim_timing.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // --- details: messages -----------------------------------------------------------------------------
 
@@ -166,4 +166,4 @@ void basic_swim<M>::exchange_state(steady_time t, output& out) {
         send_state(contact, swim_kind::state_request, out);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <utility>
@@ -17,6 +16,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
@@ -29,7 +29,7 @@
 #include <coterie/membership/swim_message.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 basic_swim<M>::basic_swim(swim_identity identity, swim_options options)
@@ -147,24 +147,24 @@ void basic_swim<M>::leave(steady_time now, output& out) {
 }
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
-                                                           output& /*out*/) {
+expected<void, swim_errc> basic_swim<M>::set_metadata(std::string metadata, steady_time now,
+                                                      output& /*out*/) {
     const steady_time t = notice_pause(now);
     if (metadata.size() > options_.max_metadata ||
         !can_send(identity_.address.size() + metadata.size()))
-        return std::unexpected(swim_errc::too_large);
+        return unexpected(swim_errc::too_large);
     identity_.metadata = std::move(metadata);
     announce(t);
     return {};
 }
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
-                                                        output& /*out*/) {
+expected<void, swim_errc> basic_swim<M>::broadcast(std::string_view payload, steady_time now,
+                                                   output& /*out*/) {
     const steady_time t = notice_pause(now);
     if (payload.size() > options_.max_broadcast || !can_send(payload.size()))
-        return std::unexpected(swim_errc::too_large);
-    if (broadcasts_.is_full()) return std::unexpected(swim_errc::busy);
+        return unexpected(swim_errc::too_large);
+    if (broadcasts_.is_full()) return unexpected(swim_errc::busy);
     ++broadcast_number_;
     (void)broadcasts_.is_news(process_, broadcast_number_, t);
     spread_broadcast({.member = identity_.name,
@@ -266,4 +266,4 @@ void basic_swim<M>::tick(steady_time now, output& out) {
     if (options_.push_pull_interval.count() > 0 && t >= push_pull_at_) exchange_state(t, out);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -26,7 +26,7 @@
 #include <coterie/membership/swim_message.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // --- details: probes -------------------------------------------------------------------------------
 
@@ -322,4 +322,4 @@ bool basic_swim<M>::forget_somebody() {
     return true;
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -4,27 +4,27 @@
 // How `basic_swim` removes a member for good. A removal travels as the state `left` together with the member's profile,
 // which names the process. The row of the member stays as a tombstone.
 
-#include <expected>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/membership/basic_swim.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_time now,
-                                                     output& out) {
+expected<void, swim_errc> basic_swim<M>::remove(std::string_view name, steady_time now,
+                                                output& out) {
     const steady_time t = notice_pause(now);
     const std::optional<row_id> id = rows_.id_of(name);
-    if (!id.has_value()) return std::unexpected(swim_errc::unknown_member);
+    if (!id.has_value()) return unexpected(swim_errc::unknown_member);
     believe_removed(*id, t, out);
     return {};
 }
@@ -72,4 +72,4 @@ void basic_swim<M>::forget_surplus_removal(steady_time t) {
     if (t - rows_[oldest].since >= least_intervals * options_.probe_interval) forget(oldest);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

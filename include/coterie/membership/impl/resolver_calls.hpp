@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +12,7 @@
 #include <variant>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/membership/basic_split_brain_resolver.hpp>
 #include <coterie/membership/resolver_event.hpp>
@@ -20,7 +20,7 @@
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 inline resolver_status split_brain_resolver::status() const noexcept {
     const auto down = static_cast<std::uint64_t>(
@@ -42,9 +42,9 @@ inline void split_brain_resolver::start(steady_time now, output& out) {
     finish_call(now, out);
 }
 
-inline std::expected<void, swim_errc> split_brain_resolver::receive(const std::string& from,
-                                                                    const message& m,
-                                                                    steady_time now, output& out) {
+inline expected<void, swim_errc> split_brain_resolver::receive(const std::string& from,
+                                                               const message& m, steady_time now,
+                                                               output& out) {
     stop_if_late(now, out);
     if (const auto* const body = std::get_if<swim_message>(&m.body)) {
         const auto result = swim_.receive(from, *body, now, swim_out_);
@@ -80,17 +80,15 @@ inline void split_brain_resolver::join(const std::string& peer, steady_time now,
     finish_call(now, out);
 }
 
-inline std::expected<void, swim_errc> split_brain_resolver::set_metadata(std::string metadata,
-                                                                         steady_time now,
-                                                                         output& out) {
+inline expected<void, swim_errc> split_brain_resolver::set_metadata(std::string metadata,
+                                                                    steady_time now, output& out) {
     const auto result = swim_.set_metadata(std::move(metadata), now, swim_out_);
     finish_call(now, out);
     return result;
 }
 
-inline std::expected<void, swim_errc> split_brain_resolver::broadcast(std::string_view payload,
-                                                                      steady_time now,
-                                                                      output& out) {
+inline expected<void, swim_errc> split_brain_resolver::broadcast(std::string_view payload,
+                                                                 steady_time now, output& out) {
     const auto result = swim_.broadcast(payload, now, swim_out_);
     finish_call(now, out);
     return result;
@@ -189,4 +187,4 @@ inline void split_brain_resolver::finish_call(steady_time now, output& out) {
     swim_out_.clear();
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

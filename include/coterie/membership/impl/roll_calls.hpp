@@ -28,7 +28,7 @@
 #include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/stable_after.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // The members that count, and the nodes that may want to join.
 inline detail::name_set split_brain_resolver::candidates() const {
@@ -135,4 +135,4 @@ inline bool split_brain_resolver::holds_lease(steady_time now) const noexcept {
            granted_->hold_for >= time_to_hold_lease();
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

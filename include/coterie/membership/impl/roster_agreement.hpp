@@ -17,7 +17,7 @@
 #include <coterie/membership/detail/side_rule.hpp>
 #include <coterie/membership/roster.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 inline bool split_brain_resolver::is_quorum(const detail::name_set& side, steady_time now) {
     if (!has_roster()) return now >= may_found_at_ && side.size() >= founders_;
@@ -89,4 +89,4 @@ inline void split_brain_resolver::count_vote(const std::string& from, const rost
     for (const std::string& name : candidates()) send(name, chosen, out);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -18,7 +18,7 @@
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/roster.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 // Returns what SWIM knows of that process. SWIM may know another process of the same name instead.
 inline std::optional<member> split_brain_resolver::find_process(const roster_member& m) const {
@@ -135,4 +135,4 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
     begin_round(now, out);
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -16,7 +16,7 @@
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/membership/swim_timing.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
 void basic_swim<M>::accuse(row_id id, std::uint32_t accuser, steady_time t, output& out) {
@@ -61,4 +61,4 @@ void basic_swim<M>::judge_suspects(steady_time t, output& out) {
     }
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +15,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/membership/basic_swim.hpp>
 #include <coterie/membership/detail/broadcast_queue.hpp>
@@ -25,11 +25,11 @@
 #include <coterie/membership/swim_message.hpp>
 #include <coterie/membership/swim_options.hpp>
 
-namespace coterie::inline v0::membership {
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 
 template <class M>
-std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
-                                                      steady_time now, output& out) {
+expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, const message& m,
+                                                 steady_time now, output& out) {
     const steady_time t = notice_pause(now);
     // Where all are well, nobody needs to know who has sent a ping or gossip.
     const bool is_calm = is_everybody_alive() && doubts_.empty();
@@ -47,11 +47,11 @@ std::expected<void, swim_errc> basic_swim<M>::receive(const std::string& from, c
         const bool is_known = target.has_value() && *target != self;
         if (!is_known || !is_member) {
             ++counts_.refused_unknown_member;
-            return std::unexpected(swim_errc::unknown_member);
+            return unexpected(swim_errc::unknown_member);
         }
         if (requests_.size() >= most_requests) {
             ++counts_.refused_busy;
-            return std::unexpected(swim_errc::busy);
+            return unexpected(swim_errc::busy);
         }
     }
     const bool is_state =
@@ -321,4 +321,4 @@ void basic_swim<M>::believe(row_id id, member_state state, std::uint64_t incarna
     }
 }
 
-}  // namespace coterie::inline v0::membership
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/block_hash.hpp>
 
-namespace coterie::inline v0::placement::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
 struct md5_algorithm {
     using state = std::array<std::uint32_t, 4>;
@@ -54,4 +54,4 @@ constexpr md5_algorithm::state md5(std::string_view message) noexcept {
     return hash.finish();
 }
 
-}  // namespace coterie::inline v0::placement::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail

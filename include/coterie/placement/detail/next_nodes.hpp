@@ -11,7 +11,7 @@
 #include <coterie/placement/detail/spread.hpp>
 #include <coterie/placement/node.hpp>
 
-namespace coterie::inline v0::placement::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
 /// The last few of what was seen, the latest first, each once.
 class latest {
@@ -110,4 +110,4 @@ private:
     std::vector<node_index> list_;
 };
 
-}  // namespace coterie::inline v0::placement::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail

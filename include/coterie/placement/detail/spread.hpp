@@ -13,7 +13,7 @@
 
 #include <coterie/placement/node.hpp>
 
-namespace coterie::inline v0::placement::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
 
 /// Which nodes share a zone or a rack, as numbers. A rack belongs to one zone.
 struct topology {
@@ -121,4 +121,4 @@ private:
     parts all_;
 };
 
-}  // namespace coterie::inline v0::placement::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail

@@ -7,6 +7,7 @@
 
 #include <array>
 #include <cstddef>
+#include <type_traits>
 
 #include <coterie/core/detail/elementary.hpp>
 #include <coterie/core/random.hpp>
@@ -14,7 +15,7 @@
 #include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/detail/lanes.hpp>
 
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 /// Delays whose random numbers are drawn. A target holds its delay after `finish`, and must live until then.
 class delay_batch {
@@ -114,7 +115,7 @@ private:
 };
 
 constexpr void delay_batch::finish() noexcept {
-    if consteval {
+    if (std::is_constant_evaluated()) {
         take_logarithms<double>();
         take_powers<double>();
     } else {
@@ -124,4 +125,4 @@ constexpr void delay_batch::finish() noexcept {
     count_ = pareto_count_ = 0;
 }
 
-}  // namespace coterie::inline v0::quorum::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail

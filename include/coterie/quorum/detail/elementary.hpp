@@ -6,10 +6,10 @@
 #include <coterie/core/detail/elementary.hpp>
 #include <coterie/core/detail/unfused.hpp>
 
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 using coterie::detail::exponential_of;
 using coterie::detail::natural_log;
 using coterie::detail::unfused;
 
-}  // namespace coterie::inline v0::quorum::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail

@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 #if defined(__GNUC__) && (defined(__SSE2_MATH__) || defined(__aarch64__))
 
@@ -79,4 +79,4 @@ constexpr void store_lanes(const Real& x, double* to) noexcept {
     }
 }
 
-}  // namespace coterie::inline v0::quorum::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail

@@ -24,7 +24,7 @@
 #include <coterie/quorum/node_set.hpp>
 #include <coterie/quorum/strategy.hpp>
 
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 /// Answers for one side of a system.
 class quorum_pricer {
@@ -46,9 +46,9 @@ public:
     /// The quorum with the least sum of its nodes' prices and its latency, a second at `latency_price`.
     ///
     /// The price is the sum. Where no set survives, there are no nodes. Error: too_complex.
-    [[nodiscard]] std::expected<priced_quorum, expression_errc> find(std::span<const double> prices,
-                                                                     double latency_price,
-                                                                     std::size_t effort) {
+    [[nodiscard]] expected<priced_quorum, expression_errc> find(std::span<const double> prices,
+                                                                double latency_price,
+                                                                std::size_t effort) {
         if (latency_price == 0) return find_within(prices, latencies_.back(), effort);
         priced_quorum best{infinite, {}};
         for (const mean_time latency : latencies_) {
@@ -64,9 +64,8 @@ public:
 
 private:
     // The cheapest of which the nodes up to this latency hold a quorum.
-    std::expected<priced_quorum, expression_errc> find_within(std::span<const double> prices,
-                                                              mean_time latency,
-                                                              std::size_t effort) {
+    expected<priced_quorum, expression_errc> find_within(std::span<const double> prices,
+                                                         mean_time latency, std::size_t effort) {
         if (failures_ > 0 && !foldable_) return find_listed(prices, latency, effort);
         if (failures_ > 0) {
             fast_.resize(latency_.size());
@@ -82,15 +81,14 @@ private:
     }
 
     // Of a list that is made once for each latency.
-    std::expected<priced_quorum, expression_errc> find_listed(std::span<const double> prices,
-                                                              mean_time latency,
-                                                              std::size_t effort) {
+    expected<priced_quorum, expression_errc> find_listed(std::span<const double> prices,
+                                                         mean_time latency, std::size_t effort) {
         std::size_t at = 0;
         while (latencies_[at] < latency) ++at;
         lists_.resize(latencies_.size());
         if (!lists_[at].made) {
             auto sets = list(latency, effort);
-            if (!sets.has_value()) return std::unexpected(sets.error());
+            if (!sets.has_value()) return unexpected(sets.error());
             lists_[at] = {true, *std::move(sets)};
         }
         priced_quorum best{infinite, {}};
@@ -108,10 +106,10 @@ private:
 
     // A set survives if no few failures are fatal. A fatal set is a quorum of the dual, to which the nodes
     // that are not asked come free.
-    [[nodiscard]] std::expected<std::vector<node_set>, expression_errc> list(
-        mean_time latency, std::size_t effort) const {
+    [[nodiscard]] expected<std::vector<node_set>, expression_errc> list(mean_time latency,
+                                                                        std::size_t effort) const {
         const auto nodes = static_cast<unsigned>(latency_.size());
-        if (nodes > node_set::max_nodes) return std::unexpected(expression_errc::too_many_nodes);
+        if (nodes > node_set::max_nodes) return unexpected(expression_errc::too_many_nodes);
         node_set fast;
         for (unsigned node = 0; node < nodes; ++node)
             if (latency_[node] <= latency) fast.insert(node);
@@ -126,7 +124,7 @@ private:
             return failed.has_value() && failed->price > failures_;
         };
         auto sets = minimal_sets(nodes, accepts, effort).list();
-        if (left == 0) return std::unexpected(expression_errc::too_complex);
+        if (left == 0) return unexpected(expression_errc::too_complex);
         return sets;
     }
 
@@ -150,4 +148,4 @@ private:
     std::vector<double> prices_;
 };
 
-}  // namespace coterie::inline v0::quorum::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail

@@ -22,7 +22,7 @@
 #include <coterie/core/detail/unfused.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
 
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 using coterie::detail::add_multiple;
 
@@ -329,4 +329,4 @@ private:
     std::size_t since_refactored_ = 0;
 };
 
-}  // namespace coterie::inline v0::quorum::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail

@@ -21,7 +21,7 @@
 #include <coterie/quorum/cheapest.hpp>
 #include <coterie/quorum/expression.hpp>
 
-namespace coterie::inline v0::quorum::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 /// Answers for one expression, at many prices.
 class surviving_fold {
@@ -40,11 +40,10 @@ public:
     /// The cheapest set that survives and of which those that are `fast` hold a quorum.
     ///
     /// Error: too_complex, where there is more to look at than `effort`.
-    [[nodiscard]] std::expected<priced_quorum, expression_errc> find(std::span<const double> prices,
-                                                                     const std::vector<bool>& fast,
-                                                                     std::size_t effort) {
-        if (elements_.size() * options() > effort)
-            return std::unexpected(expression_errc::too_complex);
+    [[nodiscard]] expected<priced_quorum, expression_errc> find(std::span<const double> prices,
+                                                                const std::vector<bool>& fast,
+                                                                std::size_t effort) {
+        if (elements_.size() * options() > effort) return unexpected(expression_errc::too_complex);
         all_fast_ = std::ranges::all_of(fast, [](bool each) { return each; });
         prices_of_.assign(elements_.size() * options(), infinite);
         for (std::size_t at = elements_.size(); at-- > 0;) {
@@ -57,7 +56,7 @@ public:
             }
             const gate g = gate_at(at);
             if (g.states() > effort / g.members.size())
-                return std::unexpected(expression_errc::too_complex);
+                return unexpected(expression_errc::too_complex);
             fold(at, g);
         }
         const option whole{top_, true};
@@ -212,4 +211,4 @@ private:
     counts counts_;
 };
 
-}  // namespace coterie::inline v0::quorum::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail

@@ -5,7 +5,7 @@
 
 #include <coterie/core/detail/try_catch.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class integrity {
 public:
@@ -20,4 +20,4 @@ private:
     bool is_intact_ = true;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

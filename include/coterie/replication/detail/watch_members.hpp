@@ -3,23 +3,24 @@
 
 // Joins a protocol with the SWIM of its host, so that all protocols of a node share one.
 
-#include <expected>
 #include <string_view>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Calls `on_verdict(name, is_up)` when a member comes or goes. It shares the `swim` or `split_brain_resolver` that the
 /// host runs as "members", or else adds a `swim` with these options. Returns: the members, for the life of the host.
 template <class OnVerdict>
-std::expected<const membership::member_list*, host_error> watch_members(
-    host& node, membership::swim_options options, OnVerdict on_verdict) {
+expected<const membership::member_list*, host_error> watch_members(host& node,
+                                                                   membership::swim_options options,
+                                                                   OnVerdict on_verdict) {
     constexpr std::string_view name = "members";
     const auto on_gossip = [on_verdict](const membership::swim_event& e) {
         using kind = membership::swim_event_kind;
@@ -38,11 +39,11 @@ std::expected<const membership::member_list*, host_error> watch_members(
     if (!node.runs<membership::swim>(name)) {
         const membership::swim_identity self{.name = node.name(), .address = node.address()};
         const auto added = node.add(name, membership::swim(self, std::move(options)));
-        if (!added.has_value()) return std::unexpected(added.error());
+        if (!added.has_value()) return unexpected(added.error());
     }
     auto& swim = *node.find<membership::swim>(name);
     swim.subscribe(on_gossip);
     return &swim.protocol().members();
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

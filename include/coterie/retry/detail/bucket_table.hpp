@@ -20,7 +20,7 @@
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/retry/detail/recency_list.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 /// Holds the buckets of at most `capacity` keys.
 ///
@@ -123,4 +123,4 @@ private:
     std::vector<std::int64_t> cells_;
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

@@ -4,23 +4,22 @@
 // What the loops around a call_state return. `Failed` is the type of the last error: the operation's own error, or a
 // gate_error of it.
 
-#include <expected>
 #include <optional>
 #include <system_error>
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/attempt.hpp>
 #include <coterie/retry/gate_outcome.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class Result>
-using retried =
-    std::expected<typename Result::value_type, retry_error<typename Result::error_type>>;
+using retried = expected<typename Result::value_type, retry_error<typename Result::error_type>>;
 
 template <class Result>
-using guarded = std::expected<typename Result::value_type, gate_error<typename Result::error_type>>;
+using guarded = expected<typename Result::value_type, gate_error<typename Result::error_type>>;
 
 template <class E>
 inline constexpr bool is_gate_error = false;
@@ -38,14 +37,14 @@ constexpr To succeeded(Result& result) {
 }
 
 template <class Failed>
-constexpr std::unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
-    return std::unexpected(retry_error<Failed>{std::move(last), *call.reason(),
-                                               call.current().number, call.may_be_done()});
+constexpr unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
+    return unexpected(retry_error<Failed>{std::move(last), *call.reason(), call.current().number,
+                                          call.may_be_done()});
 }
 
 /// The error of a call whose last attempt was refused by a gate or the deadline.
 template <class Failed>
-constexpr std::unexpected<retry_error<Failed>> refusal(const auto& call) {
+constexpr unexpected<retry_error<Failed>> refusal(const auto& call) {
     // The default value of the first two means success.
     if constexpr (std::is_same_v<Failed, std::error_code>) {
         return detail::ended_with(call, std::make_error_code(std::errc::timed_out));
@@ -60,7 +59,7 @@ constexpr std::unexpected<retry_error<Failed>> refusal(const auto& call) {
 
 /// The error of a call that has ended after the operation failed with `error`.
 template <class Failed, class E>
-constexpr std::unexpected<retry_error<Failed>> last_error(const auto& call, E error) {
+constexpr unexpected<retry_error<Failed>> last_error(const auto& call, E error) {
     if constexpr (std::is_same_v<Failed, E>) {
         return detail::ended_with(call, std::move(error));
     } else {
@@ -69,4 +68,4 @@ constexpr std::unexpected<retry_error<Failed>> last_error(const auto& call, E er
     }
 }
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

@@ -13,7 +13,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/gate_outcome.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 template <class... Gates>
 consteval bool are_in_order() {
@@ -96,4 +96,4 @@ private:
     std::tuple<permit_of<Gates>...> permits_;
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

@@ -14,7 +14,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/call_window.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 /// The places of the probes.
 class probe_slots {
@@ -87,4 +87,4 @@ inline void probe_slots::clear() noexcept {
     results = {};
 }
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 /// Nodes in the order of their last use. They are linked by their members `older` and `newer`.
 template <class Node>
@@ -41,4 +41,4 @@ private:
     std::size_t size_ = 0;
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

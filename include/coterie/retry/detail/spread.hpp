@@ -9,7 +9,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 /// Returns the length of the range after a wait of `asked`. Requires: asked >= 0, share >= 0.
 constexpr std::chrono::nanoseconds spread_of(std::chrono::nanoseconds asked,
@@ -30,4 +30,4 @@ constexpr std::chrono::nanoseconds draw_spread(std::chrono::nanoseconds range,
     return std::chrono::nanoseconds(uniform_between(random, std::int64_t{0}, most.count()));
 }
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

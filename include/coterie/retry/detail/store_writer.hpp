@@ -15,7 +15,7 @@
 #include <coterie/retry/call_record.hpp>
 #include <coterie/retry/call_store.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 struct no_store_error {};
 
@@ -123,4 +123,4 @@ private:
     std::optional<error> last_error_;
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

@@ -11,7 +11,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 /// Follows the caller's clock, and moves the table's time.
 class table_time {
@@ -64,4 +64,4 @@ private:
     std::chrono::nanoseconds tolerance_;
 };
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

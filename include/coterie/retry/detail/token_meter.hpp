@@ -11,7 +11,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::retry::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
 
 /// The arithmetic of a bucket; a state is `full_at`, the time in units at which it will be full again.
 /// Requires: see token_rate.
@@ -94,4 +94,4 @@ constexpr steady_time token_meter::ready_at(std::int64_t full_at, steady_time no
     return steady_time(std::chrono::nanoseconds(ns));
 }
 
-}  // namespace coterie::inline v0::retry::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail

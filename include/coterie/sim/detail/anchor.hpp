@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 class anchored_base;
 
@@ -87,4 +87,4 @@ inline void anchor::release() noexcept {
     if (callback_ != nullptr) std::exchange(callback_, nullptr)->object_ = nullptr;
 }
 
-}  // namespace coterie::inline v0::sim::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

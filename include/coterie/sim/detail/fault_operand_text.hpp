@@ -22,7 +22,7 @@
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/node_clock.hpp>
 
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 /// Takes the end off a text. Returns: whether it had that end.
 [[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
@@ -187,4 +187,4 @@ constexpr void append_groups(Out& out, const std::vector<std::vector<std::string
     }
 }
 
-}  // namespace coterie::inline v0::sim::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

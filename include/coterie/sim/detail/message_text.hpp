@@ -15,7 +15,7 @@
 
 #include <coterie/core/text.hpp>
 
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 template <class M>
 concept byte_message = requires(M& m) {
@@ -76,4 +76,4 @@ std::string describe_message(const M& m) {
     }
 }
 
-}  // namespace coterie::inline v0::sim::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

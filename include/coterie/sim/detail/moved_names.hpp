@@ -15,7 +15,7 @@ namespace coterie_deprecated {
 using coterie::trace::trace;
 }  // namespace coterie_deprecated
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 using namespace ::coterie_deprecated;
 
@@ -32,6 +32,6 @@ using trace::trace_hash;
 using trace::trace_kind;
 using trace::trace_options;
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim
 
 // NOLINTEND(misc-unused-using-decls)

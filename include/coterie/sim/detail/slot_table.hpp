@@ -11,7 +11,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 /// Values by slot. A slot that was taken is the next to be given.
 ///
@@ -52,4 +52,4 @@ private:
     std::vector<std::uint32_t> free_;
 };
 
-}  // namespace coterie::inline v0::sim::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

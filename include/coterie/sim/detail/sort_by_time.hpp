@@ -10,7 +10,7 @@
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/fault_script.hpp>
 
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 /// Stable. Not std::stable_sort, of which clang says that it is made of what is deprecated.
 inline void sort_by_time(std::vector<fault>& faults) {
@@ -22,4 +22,4 @@ inline void sort_by_time(std::vector<fault>& faults) {
     for (fault& f : faults) f = queue.pop().what;
 }
 
-}  // namespace coterie::inline v0::sim::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

@@ -11,7 +11,7 @@
 #include <coterie/trace/trace_text.hpp>
 #include <coterie/trace/trace_window.hpp>
 
-namespace coterie::inline v0::sim {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 // NOLINTBEGIN(misc-unused-using-decls)
 using trace::append_shiviz;
@@ -26,4 +26,4 @@ using trace::trace_sends;
 using trace::trace_window;
 // NOLINTEND(misc-unused-using-decls)
 
-}  // namespace coterie::inline v0::sim
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

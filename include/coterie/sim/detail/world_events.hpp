@@ -23,7 +23,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::sim::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
 /// Something that events happen to.
 class event_target {
@@ -162,4 +162,4 @@ private:
     idle_target idle_;
 };
 
-}  // namespace coterie::inline v0::sim::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

@@ -19,7 +19,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// Draws the head of an arrow that points in a direction of length 1.
 inline void draw_head(diagram_canvas& canvas, point tip, point d) {
@@ -135,4 +135,4 @@ private:
     diagram_canvas& canvas_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

@@ -22,7 +22,7 @@
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_text.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// "1.204 s".
 [[nodiscard]] inline std::string time_text(steady_time t) {
@@ -94,4 +94,4 @@ struct diagram_canvas {
     }
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

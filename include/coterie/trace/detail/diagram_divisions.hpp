@@ -19,7 +19,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// Draws for how long the network was in pieces, and in which.
 class diagram_divisions {
@@ -125,4 +125,4 @@ private:
     diagram_canvas& canvas_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

@@ -19,7 +19,7 @@
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// What a node is doing.
 enum class lane_state : std::uint8_t {
@@ -118,4 +118,4 @@ private:
     diagram_canvas& canvas_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

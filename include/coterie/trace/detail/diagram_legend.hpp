@@ -16,7 +16,7 @@
 #include <coterie/trace/diagram_layout.hpp>
 #include <coterie/trace/trace.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// Draws the legend, below the lanes.
 class diagram_legend {
@@ -132,4 +132,4 @@ private:
     diagram_canvas& canvas_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

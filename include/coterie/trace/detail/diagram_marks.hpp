@@ -19,7 +19,7 @@
 #include <coterie/trace/trace.hpp>
 #include <coterie/trace/trace_clocks.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// Draws the sign of a kind of event.
 inline void draw_sign(diagram_canvas& canvas, trace_kind kind, point p) {
@@ -149,4 +149,4 @@ private:
     trace_clocks clocks_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

@@ -12,7 +12,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// A place in a diagram; y grows downwards.
 struct point {
@@ -125,4 +125,4 @@ private:
     std::vector<things> strips_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

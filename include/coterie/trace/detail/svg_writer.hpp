@@ -16,7 +16,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/printable.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// A text that is not markup.
 struct svg_text {
@@ -36,13 +36,13 @@ public:
 private:
     void put(std::string_view markup) { out_.append(markup); }
     void put(svg_text words) { append_xml(out_, words.text); }
-    void put(std::uint64_t number) { v0::detail::append_decimal(out_, number); }
+    void put(std::uint64_t number) { coterie::detail::append_decimal(out_, number); }
 
     /// A coordinate, rounded to a tenth of a pixel.
     void put(double x) {
         const auto tenths = static_cast<std::uint64_t>(std::lround(std::abs(x) * 10));
         if (x < 0 && tenths > 0) out_.push_back('-');
-        v0::detail::append_decimal(out_, tenths / 10);
+        coterie::detail::append_decimal(out_, tenths / 10);
         if (tenths % 10 == 0) return;
         out_.push_back('.');
         out_.push_back(static_cast<char>('0' + tenths % 10));
@@ -51,4 +51,4 @@ private:
     std::string& out_;
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

@@ -21,7 +21,7 @@
 #include <coterie/core/printable.hpp>
 #include <coterie/trace/detail/time_text.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// Appends a time or duration in the largest unit in which it is not below one, or that `like` has.
 inline void append_time(std::string& out, std::chrono::nanoseconds t, std::chrono::nanoseconds like,
@@ -220,4 +220,4 @@ private:
     double scale_ = 0;  // pixels a nanosecond
 };
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

@@ -11,7 +11,7 @@
 
 #include <coterie/core/error.hpp>
 
-namespace coterie::inline v0::trace::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
 
 /// Appends a time in units of so many nanoseconds (a power of ten), with some of its decimal places, rounded
 /// towards zero. Requires: no more places than the unit has zeros.
@@ -20,7 +20,7 @@ constexpr void append_in_units(std::string& out, std::chrono::nanoseconds t, std
     const auto count = static_cast<std::uint64_t>(t.count());
     if (t.count() < 0) out.push_back('-');
     const std::uint64_t size = t.count() < 0 ? -count : count;
-    v0::detail::append_decimal(out, size / unit);
+    coterie::detail::append_decimal(out, size / unit);
     if (places > 0) out.push_back('.');
     for (; places > 0; --places) {
         unit /= 10;
@@ -33,4 +33,4 @@ constexpr void append_seconds(std::string& out, std::chrono::nanoseconds t, unsi
     append_in_units(out, t, 1'000'000'000, places);
 }
 
-}  // namespace coterie::inline v0::trace::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail

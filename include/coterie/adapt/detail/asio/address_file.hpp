@@ -11,7 +11,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <set>
 #include <span>
@@ -23,10 +22,11 @@
 #include <coterie/adapt/detail/asio/address_message.hpp>
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The options that decide which cluster a node finds, and where that cluster finds the node.
 struct address_setup {
@@ -93,16 +93,15 @@ struct address_file {
     }
 
     /// Every version ends with the CRC, so that a damaged first byte is not taken for a later version.
-    [[nodiscard]] static std::expected<address_file, address_file_problem> from_bytes(
+    [[nodiscard]] static expected<address_file, address_file_problem> from_bytes(
         std::span<const std::byte> bytes) {
-        constexpr std::unexpected unusable(address_file_problem::unusable);
+        constexpr unexpected unusable(address_file_problem::unusable);
         constexpr std::size_t crc_size = sizeof(std::uint32_t);
         if (bytes.size() <= crc_size) return unusable;
         const std::span<const std::byte> content = bytes.first(bytes.size() - crc_size);
         if (reader(bytes.last(crc_size)).fixed<std::uint32_t>() != crc32c(content)) return unusable;
         reader r(content);
-        if (r.fixed<std::uint8_t>() != version)
-            return std::unexpected(address_file_problem::foreign);
+        if (r.fixed<std::uint8_t>() != version) return unexpected(address_file_problem::foreign);
         address_file file;
         file.setup.identity = r.fixed<std::uint32_t>();
         file.setup.seeds = r.fixed<std::uint32_t>();
@@ -118,14 +117,14 @@ struct address_file {
     }
 
     /// Reads the file of a directory.
-    [[nodiscard]] static std::expected<address_file, address_file_problem> read(
+    [[nodiscard]] static expected<address_file, address_file_problem> read(
         const std::string& directory) {
         std::vector<std::byte> bytes;
         std::array<std::byte, 4096> part{};
         while (bytes.size() <= decode_limits().max_bytes) {
             const auto size = posix_files().read(path_in(directory), bytes.size(), part);
             if (!size.has_value() && size.error() != file_errc::not_found)
-                return std::unexpected(address_file_problem::foreign);
+                return unexpected(address_file_problem::foreign);
             if (size.value_or(0) == 0) break;
             writer(bytes).raw(std::span(part).first(*size));
         }
@@ -151,4 +150,4 @@ private:
     }
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -38,7 +38,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/retry/backoff.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Asks peers for addresses, responds to their requests, and saves the addresses of members. It never calls a protocol.
 template <packet_seal Seal>
@@ -321,4 +321,4 @@ private:
     bool is_closed_ = false;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

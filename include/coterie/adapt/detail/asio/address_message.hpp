@@ -18,7 +18,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Returns whether a text can be the name of a node.
 [[nodiscard]] inline bool is_node_name(std::string_view text) noexcept {
@@ -87,4 +87,4 @@ struct address_message {
     friend bool operator==(const address_message&, const address_message&) = default;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

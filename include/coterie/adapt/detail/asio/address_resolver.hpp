@@ -18,7 +18,7 @@
 #include <coterie/adapt/detail/name_resolver.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Finds the endpoints of an address. No callback is called after `close` or the destructor.
 class address_resolver {
@@ -72,4 +72,4 @@ private:
     std::unique_ptr<name_resolver> names_ = std::make_unique<name_resolver>();
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -39,7 +39,7 @@
 #endif
 #endif
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 #if COTERIE_DETAIL_LINUX
 
@@ -178,4 +178,4 @@ private:
     std::optional<steady_time> armed_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

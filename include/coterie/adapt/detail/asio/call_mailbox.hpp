@@ -34,7 +34,7 @@
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hosted.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A call with its completion handler, whatever its protocol is.
 class mailed_call {
@@ -259,4 +259,4 @@ inline void call_mailbox::detach() {
     for (const call& c : std::exchange(finished_, {})) c->post(c);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

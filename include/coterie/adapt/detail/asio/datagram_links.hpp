@@ -30,7 +30,7 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Where the packets of a session go.
 struct datagram_route {
@@ -412,4 +412,4 @@ private:
     std::vector<std::byte> reply_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -23,7 +23,7 @@
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Receives as long as it is open, and sends at once.
 ///
@@ -87,4 +87,4 @@ private:
     std::array<std::byte, 65536> packet_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

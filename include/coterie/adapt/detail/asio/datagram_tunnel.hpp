@@ -21,7 +21,7 @@
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// One end of a tunnel. It closes with this object.
 class datagram_tunnel {
@@ -76,4 +76,4 @@ private:
     liveness liveness_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

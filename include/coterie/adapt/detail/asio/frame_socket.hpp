@@ -34,7 +34,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// One connection. What it owns lives until its last handler has run; nothing is called after `close`.
 class frame_socket : public std::enable_shared_from_this<frame_socket> {
@@ -338,4 +338,4 @@ private:
     bool will_flush_ = false;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -5,7 +5,6 @@
 
 #include <concepts>
 #include <cstdio>
-#include <expected>
 #include <future>
 #include <memory>
 #include <optional>
@@ -35,10 +34,11 @@
 #include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/nothing.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Reports the current exception where nobody can catch it.
 inline void print_exception() {
@@ -68,7 +68,7 @@ public:
     }
 
     void refuse(call_errc code, const std::string& reason) override {
-        result_.emplace(std::unexpect, typename Call::error{.code = code, .reason = reason});
+        result_.emplace(unexpect, typename Call::error{.code = code, .reason = reason});
     }
 
     [[nodiscard]] bool has_executor() const noexcept override { return names_executor; }
@@ -152,4 +152,4 @@ private:
     F f_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

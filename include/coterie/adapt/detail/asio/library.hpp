@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 #ifdef COTERIE_BOOST_ASIO
 namespace asio = ::boost::asio;
@@ -29,4 +29,4 @@ using asio_error_code = ::asio::error_code;
 #endif
 
 }  // namespace detail
-}  // namespace coterie::inline v0::adapt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

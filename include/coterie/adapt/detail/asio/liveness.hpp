@@ -14,7 +14,7 @@
 #include <coterie/adapt/detail/asio/frame_socket.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// When to look for what takes too long. A check that comes late tells that this node itself was asleep, which is no
 /// fault of its peers: that time does not count.
@@ -74,4 +74,4 @@ private:
     bool has_heard_ = false;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -3,7 +3,6 @@
 
 // The record logs of a host, each in a directory of its own below the host's. Private to adapt/asio_host.hpp.
 
-#include <expected>
 #include <memory>
 #include <string>
 #include <utility>
@@ -11,12 +10,13 @@
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 struct own_files {
     std::unique_ptr<posix_files> own;
@@ -30,14 +30,14 @@ public:
 };
 
 /// A log of the user's own may throw. What it has written is then unknown, as after any error of a disk.
-inline std::expected<void, record_log_error> write_and_sync(group_commit& group) {
-    std::expected<void, record_log_error> result;
+inline expected<void, record_log_error> write_and_sync(group_commit& group) {
+    expected<void, record_log_error> result;
     const auto write = [&] {
         result = group.write();
         if (result.has_value()) result = group.sync();
     };
     coterie::detail::try_catch(write, [&] {
-        result = std::unexpected(record_log_error{
+        result = unexpected(record_log_error{
             .code = record_log_errc::files_failed,
             .file = "the log has thrown " + coterie::detail::current_exception_text()});
     });
@@ -48,8 +48,8 @@ inline std::expected<void, record_log_error> write_and_sync(group_commit& group)
 class log_directory {
 public:
     /// Opens the log of a protocol, made by `new`.
-    std::expected<any_record_log*, host_error> open_log(const asio_host_options& options,
-                                                        const std::string& protocol_name);
+    expected<any_record_log*, host_error> open_log(const asio_host_options& options,
+                                                   const std::string& protocol_name);
     [[nodiscard]] bool is_locked() const noexcept { return is_locked_; }
 
 private:
@@ -57,25 +57,25 @@ private:
     bool is_locked_ = false;
 };
 
-inline std::expected<any_record_log*, host_error> log_directory::open_log(
+inline expected<any_record_log*, host_error> log_directory::open_log(
     const asio_host_options& options, const std::string& protocol_name) {
     if (options.directory.empty())
-        return std::unexpected(host_error{host_errc::no_storage, protocol_name});
+        return unexpected(host_error{host_errc::no_storage, protocol_name});
     if (protocol_name.front() == '.' || protocol_name.find('/') != std::string::npos)
-        return std::unexpected(
+        return unexpected(
             host_error{host_errc::storage, protocol_name + ": not the name of a directory"});
     if (const auto taken = files_.take_directory(options.directory); !taken.has_value())
-        return std::unexpected(storage_error({.code = record_log_errc::files_failed,
-                                              .file = options.directory,
-                                              .cause = taken.error()}));
+        return unexpected(storage_error({.code = record_log_errc::files_failed,
+                                         .file = options.directory,
+                                         .cause = taken.error()}));
     is_locked_ = true;
     auto files = std::make_unique<posix_files>();
     record_log_options deferred = options.log;
     deferred.defer_repair = true;
     auto log =
         record_log<posix_files>::open(*files, options.directory + '/' + protocol_name, deferred);
-    if (!log.has_value()) return std::unexpected(storage_error(log.error()));
+    if (!log.has_value()) return unexpected(storage_error(log.error()));
     return new log_on_own_files(std::move(files), *std::move(log));
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

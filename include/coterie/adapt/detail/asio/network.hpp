@@ -30,7 +30,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 template <packet_seal Seal>
 struct datagram_link;
@@ -240,4 +240,4 @@ private:
     address_resolver resolver_{on_};
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -26,7 +26,7 @@
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The addresses of members that outlast a restart. Until `open` is called, they are only kept in memory.
 template <packet_seal Seal>
@@ -127,4 +127,4 @@ private:
     std::shared_ptr<bool> is_destroyed_ = std::make_shared<bool>(false);
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

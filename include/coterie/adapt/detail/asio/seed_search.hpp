@@ -18,7 +18,7 @@
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 template <packet_seal Seal>
 class seed_search {
@@ -81,4 +81,4 @@ private:
     std::vector<seed> seeds_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -42,8 +41,9 @@
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/posix/broken_pipe.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// What a host's handlers run on, one at a time.
 using strand = asio::strand<asio::io_context::executor_type>;
@@ -126,8 +126,8 @@ struct bound_sockets {
 };
 
 /// Binds both, or only the acceptor. Port 0 stands for one that is free for both.
-inline std::expected<bound_sockets, asio_error_code> bind(const strand& on, const udp::endpoint& at,
-                                                          bool is_tcp_only) {
+inline expected<bound_sockets, asio_error_code> bind(const strand& on, const udp::endpoint& at,
+                                                     bool is_tcp_only) {
     constexpr int tries = 16;
     asio_error_code error;
     for (int i = 0; i < tries; ++i) {
@@ -141,7 +141,7 @@ inline std::expected<bound_sockets, asio_error_code> bind(const strand& on, cons
         if (!error) return bound;
         if (at.port() != 0) break;
     }
-    return std::unexpected(error);
+    return unexpected(error);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -44,7 +44,7 @@
 #include <coterie/core/protocol.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A connection, and who is at its other end.
 template <packet_seal Seal>
@@ -492,4 +492,4 @@ private:
     std::shared_ptr<bool> is_destroyed_ = std::make_shared<bool>(false);
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

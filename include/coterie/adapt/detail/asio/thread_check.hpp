@@ -19,7 +19,7 @@
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/adapt/detail/asio/sockets.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// It never accuses a correct program, but it can miss a wrong call. Thread safety: any thread may call.
 class thread_check {
@@ -61,4 +61,4 @@ private:
     std::atomic<std::thread::id> last_caller_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

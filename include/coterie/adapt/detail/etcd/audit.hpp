@@ -24,7 +24,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A range takes up to two reads, and etcd allows 128 in a transaction by default.
 inline constexpr std::size_t max_audited_ranges = 64;
@@ -106,4 +106,4 @@ inline void read_audit(const json& response, std::vector<audited_range>& ranges)
     }
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -25,7 +25,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 class etcd_calls;
 
@@ -191,7 +191,7 @@ inline etcd_response etcd_calls::read(const call& k, const http_message& m) cons
         r.error = etcd_error_in(r.body);
         if (r.error || is_result || m.what == http_kind::line) return r;
         const std::string& text = k.what == kind::stream ? k.first_line : m.text;
-        const bool has_token = !token_.empty() && text.contains(token_);
+        const bool has_token = !token_.empty() && text.find(token_) != std::string::npos;
         r.error = k.what == kind::stream && text.empty() && (m.status == 200 || m.status == 0)
                       ? etcd_error{.what = no_answer, .reason = "the server has ended the watch"}
                       : foreign_error_of(m.status, has_token ? "<" : text,
@@ -294,4 +294,4 @@ inline steady_time etcd_calls::next_deadline() const {
     return next;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

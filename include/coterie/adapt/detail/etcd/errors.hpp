@@ -21,7 +21,7 @@
 #include <coterie/adapt/detail/etcd/json.hpp>
 #include <coterie/coordination/request.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The errors that the client acts on by itself.
 enum class etcd_cause : std::uint8_t {
@@ -158,4 +158,4 @@ inline etcd_error foreign_error_of(int status, std::string_view text, bool is_js
     return {.what = misconfigured, .reason = reason};
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

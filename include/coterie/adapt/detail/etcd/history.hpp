@@ -17,7 +17,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Has all changes after `from()` and up to `seen()`.
 class etcd_history {
@@ -103,4 +103,4 @@ inline bool etcd_history::trim(std::size_t max_bytes) {
     return bytes_ <= max_bytes || changes_.front().modified >= seen_;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -12,7 +12,7 @@
 
 #include <coterie/adapt/detail/address_text.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Where a server is: https://[::1]:2379.
 struct http_address {
@@ -42,7 +42,7 @@ struct http_address {
             if (error != std::errc{} || end != port.data() + port.size() || number == 0) return {};
             a.port = number;
         }
-        if (host.contains('/')) return {};
+        if (host.find('/') != std::string_view::npos) return {};
         if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
         a.host = host;
         return a;
@@ -54,4 +54,4 @@ struct http_address {
     }
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -14,7 +14,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Idle connections by server and IP address. Thread safety: none.
 template <class Transport>
@@ -58,4 +58,4 @@ private:
     std::vector<entry> idle_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

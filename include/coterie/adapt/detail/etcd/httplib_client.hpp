@@ -34,7 +34,7 @@
 #include <openssl/types.h>
 #endif
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// What a client has seen of a server, beyond what the library tells.
 struct httplib_findings {
@@ -181,4 +181,4 @@ using httplib_tls_client =
                        httplib_client<httplib::SSLClient>>;
 #endif
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -17,7 +17,7 @@
 #include <coterie/adapt/base64.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 using json = nlohmann::json;
 
@@ -98,4 +98,4 @@ inline std::uint64_t header_in(const json& in, const char* name) {
     return number_in(member(in, "header"), name);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -20,7 +20,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 class etcd_pages {
 public:
@@ -96,4 +96,4 @@ inline bool etcd_pages::take(const json& page, const etcd_error& error, std::siz
     return has_more;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

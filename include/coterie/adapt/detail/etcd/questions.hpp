@@ -32,7 +32,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 class etcd_questions {
 public:
@@ -263,4 +263,4 @@ inline void etcd_questions::take_page(question q, const etcd_response& r, const 
     finish(std::move(q), std::move(all), c);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -19,7 +19,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Returns whether the range is `queue_of(name)`.
 inline bool is_etcd_queue(const coordination::key_range& keys) {
@@ -72,4 +72,4 @@ inline etcd_call etcd_look_for(const coordination::request& preceding) {
                              {"failure", reads}})};
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

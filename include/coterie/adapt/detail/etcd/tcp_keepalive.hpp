@@ -10,7 +10,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Ends the connection after 19 s without a packet from the peer. A system without these options uses its own times.
 inline void enable_tcp_keepalive(int socket) noexcept {
@@ -25,4 +25,4 @@ inline void enable_tcp_keepalive(int socket) noexcept {
 #endif
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -18,7 +18,7 @@
 #include <system_error>
 #endif
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 struct openssl_error {
     std::string text = "no reason given";
@@ -102,4 +102,4 @@ bool is_untrusted(Error error) {
     return error == Error::SSLServerVerification;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -37,7 +37,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 class etcd_watches {
 public:
@@ -531,4 +531,4 @@ inline steady_time etcd_watches::next_deadline(const etcd_protocol_options& opti
     return next;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

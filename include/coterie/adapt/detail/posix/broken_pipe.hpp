@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Tells a socket not to raise SIGPIPE, where the system can. macOS sends it to the process, so masking one thread is
 /// not enough there.
@@ -51,4 +51,4 @@ private:
     bool is_others_ = is_pending();
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -17,7 +17,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Calls again what a signal has interrupted.
 template <class Call>
@@ -108,4 +108,4 @@ private:
     int fd_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -14,7 +14,7 @@
 
 #include <coterie/adapt/detail/address_text.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Returns the "ip:port" addresses of "host:port", or none. It blocks for as long as the system's resolver takes.
 inline std::vector<std::string> look_up_name(const std::string& name) {
@@ -37,4 +37,4 @@ inline std::vector<std::string> look_up_name(const std::string& name) {
     return addresses;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -9,7 +9,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <map>
 #include <optional>
@@ -21,10 +20,11 @@
 #include <coterie/adapt/sqlite_call_error.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/retry/idempotency_table.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Decides what happens to each request. Thread safety: none.
 ///
@@ -45,8 +45,8 @@ public:
     // Each of these responses was reported as not stored already.
     ~call_claims() { [[maybe_unused]] const auto stored = store_responses(); }
 
-    std::expected<claim, sqlite_call_error> begin(std::string_view key, std::uint64_t fingerprint,
-                                                  std::chrono::nanoseconds uptime) {
+    expected<claim, sqlite_call_error> begin(std::string_view key, std::uint64_t fingerprint,
+                                             std::chrono::nanoseconds uptime) {
         if (key.empty() || key.size() > max_key_bytes) return fail(sqlite_call_errc::bad_key);
         const auto is_stored = store_responses();
         if (const auto own = in_flight_.find(key); own != in_flight_.end()) {
@@ -77,8 +77,8 @@ public:
     }
 
     /// Stores the response of a claim. If that fails, the response stays in memory for the next attempt.
-    std::expected<void, sqlite_call_error> complete(std::string_view key, std::string response,
-                                                    std::chrono::nanoseconds uptime) {
+    expected<void, sqlite_call_error> complete(std::string_view key, std::string response,
+                                               std::chrono::nanoseconds uptime) {
         // SQLite would never take such a row. An empty response cannot be decoded, but keeps the work from running again.
         if (response.size() > max_response_bytes) response.clear();
         const auto own = in_flight_.find(key);
@@ -102,10 +102,10 @@ private:
     static constexpr std::size_t max_key_bytes = 1024;
     static constexpr std::size_t max_response_bytes = 999'000'000;
 
-    static std::unexpected<sqlite_call_error> fail(sqlite_call_errc code, std::string detail = {}) {
-        return std::unexpected(sqlite_call_error{code, std::move(detail)});
+    static unexpected<sqlite_call_error> fail(sqlite_call_errc code, std::string detail = {}) {
+        return unexpected(sqlite_call_error{code, std::move(detail)});
     }
-    static std::unexpected<sqlite_call_error> fail_before_work(const sqlite_error& e) {
+    static unexpected<sqlite_call_error> fail_before_work(const sqlite_error& e) {
         if (e.code == sqlite_errc::no_space)
             return fail(sqlite_call_errc::no_space, e.file + ": " + e.detail);
         return fail(sqlite_call_errc::store_failed, to_string(e));
@@ -115,7 +115,7 @@ private:
         return saturating_add(file_.latest(), uptime);
     }
 
-    std::expected<void, sqlite_error> store_responses() {
+    expected<void, sqlite_error> store_responses() {
         for (auto call = in_flight_.begin(); call != in_flight_.end();) {
             if (!call->second.result) {
                 ++call;
@@ -134,4 +134,4 @@ private:
     std::map<std::string, record, std::less<>> in_flight_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -11,7 +11,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
@@ -22,39 +21,40 @@
 #include <coterie/adapt/detail/sqlite/log_space.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/call_record.hpp>
 #include <coterie/retry/idempotency_wire.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Reads and writes records. Each write is one durable transaction. Thread safety: none.
 class call_file {
 public:
     using record = retry::call_record<std::string>;
-    using outcome = std::expected<void, sqlite_error>;
+    using outcome = expected<void, sqlite_error>;
 
     /// Opens a file or creates one. Complexity: linear in the file.
-    static std::expected<call_file, sqlite_error> open(const std::string& path, const char* vfs) {
+    static expected<call_file, sqlite_error> open(const std::string& path, const char* vfs) {
         auto rows = sqlite_rows::open_as(application, path,
                                          {.log_bytes = checkpoint_bytes, .vfs = vfs}, nullptr);
-        if (!rows.has_value()) return std::unexpected(std::move(rows.error()));
+        if (!rows.has_value()) return unexpected(std::move(rows.error()));
         call_file file(*std::move(rows));
         if (auto read = file.read_list(); !read.has_value())
-            return std::unexpected(std::move(read.error()));
+            return unexpected(std::move(read.error()));
         return file;
     }
 
     /// Returns the latest time in the file when it was opened.
     [[nodiscard]] steady_time latest() const noexcept { return latest_; }
 
-    std::expected<std::optional<record>, sqlite_error> find(std::string_view key) {
+    expected<std::optional<record>, sqlite_error> find(std::string_view key) {
         const auto token = token_of(key);
-        if (!token.has_value()) return std::unexpected(token.error());
+        if (!token.has_value()) return unexpected(token.error());
         if (*token == 0) return std::nullopt;
         auto found = element_at(*token);
-        if (!found.has_value()) return std::unexpected(std::move(found.error()));
+        if (!found.has_value()) return unexpected(std::move(found.error()));
         if (found->first != key) return rows_.damaged("a key with the record of another");
         return std::move(found->second);
     }
@@ -93,7 +93,7 @@ private:
         return std::as_bytes(std::span(text));
     }
 
-    std::expected<element, sqlite_error> decode_element(std::span<const std::byte> bytes) {
+    expected<element, sqlite_error> decode_element(std::span<const std::byte> bytes) {
         auto found = decode<element>(bytes, coterie::detail::stored_limits());
         if (found.has_value()) return *std::move(found);
         if (found.error().code == decode_errc::unsupported_version)
@@ -101,7 +101,7 @@ private:
         return rows_.damaged("a record: " + to_string(found.error()));
     }
 
-    std::expected<element, sqlite_error> element_at(std::uint64_t token) {
+    expected<element, sqlite_error> element_at(std::uint64_t token) {
         const int result = rows_.find_recent(token);
         if (result == SQLITE_DONE) return rows_.damaged("a record is missing");
         if (result != SQLITE_ROW) return rows_.fail(result);
@@ -109,7 +109,7 @@ private:
     }
 
     /// Returns the token of a key's last claim, or 0.
-    std::expected<std::uint64_t, sqlite_error> token_of(std::string_view key) {
+    expected<std::uint64_t, sqlite_error> token_of(std::string_view key) {
         const int result = rows_.find(0, bytes_of(key));
         if (result == SQLITE_DONE) return 0;
         if (result != SQLITE_ROW) return rows_.fail(result);
@@ -125,7 +125,7 @@ private:
             rows_.each_recent([&](std::uint64_t token, std::span<const std::byte> bytes) {
                 const auto found = decode_element(bytes);
                 if (!found.has_value()) {
-                    decoded = std::unexpected(found.error());
+                    decoded = unexpected(found.error());
                     return false;
                 }
                 if (last_token_ == 0) first_token_ = token;
@@ -151,7 +151,7 @@ private:
         const auto first = erase_expired(r.since);
         if (!first.has_value()) {
             rows_.roll_back();
-            return std::unexpected(first.error());
+            return unexpected(first.error());
         }
         const std::uint64_t before = std::exchange(r.token, last_token_ + 1);
         int result = rows_.put(0, bytes_of(key), encode(r.token));
@@ -167,17 +167,17 @@ private:
     }
 
     /// Returns the first token that is left.
-    std::expected<std::uint64_t, sqlite_error> erase_expired(steady_time now) {
+    expected<std::uint64_t, sqlite_error> erase_expired(steady_time now) {
         std::uint64_t token = first_token_;
         for (; token <= last_token_ && token < first_token_ + most_erased && next_expiry_ <= now;
              ++token) {
             const auto oldest = element_at(token);
-            if (!oldest.has_value()) return std::unexpected(oldest.error());
+            if (!oldest.has_value()) return unexpected(oldest.error());
             const auto& [key, expiring] = *oldest;
             next_expiry_ = expiring.until;
             if (next_expiry_ > now) break;
             const auto indexed = token_of(key);
-            if (!indexed.has_value()) return std::unexpected(indexed.error());
+            if (!indexed.has_value()) return unexpected(indexed.error());
             int result = rows_.drop_recent(token);
             // The key may have a later claim.
             if (result == SQLITE_OK && *indexed == token) result = rows_.erase(0, bytes_of(key));
@@ -203,4 +203,4 @@ private:
     std::vector<std::byte> bytes_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

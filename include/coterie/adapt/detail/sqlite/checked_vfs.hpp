@@ -15,7 +15,7 @@
 
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Requires: it outlives its connection.
 class checked_vfs {
@@ -137,4 +137,4 @@ inline int checked_vfs::open(sqlite3_vfs* vfs, const char* name, sqlite3_file* f
     return result;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

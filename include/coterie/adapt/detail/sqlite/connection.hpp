@@ -34,7 +34,7 @@
 #include <coterie/adapt/detail/sqlite/checked_vfs.hpp>
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A connection to a file, with its lock. Another file layer than "unix" keeps its own locks.
 class sqlite_connection {
@@ -140,4 +140,4 @@ private:
 #endif
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -17,7 +17,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The place of a row in the order of SQLite.
 struct row_place {
@@ -83,4 +83,4 @@ private:
     std::optional<row_place> last_intact_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -12,7 +12,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A cache of decoded rows. It holds up to 8 rows, of 4 MiB together, and drops the oldest one first.
 template <class Decoded>
@@ -53,4 +53,4 @@ private:
     std::size_t bytes_ = 0;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

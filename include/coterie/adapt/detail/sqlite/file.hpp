@@ -14,7 +14,6 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <initializer_list>
 #include <limits>
 #include <optional>
@@ -27,8 +26,9 @@
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
 #include <coterie/adapt/detail/sqlite/statement.hpp>
 #include <coterie/adapt/sqlite_error.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// What an adapter keeps in its file.
 struct sqlite_schema {
@@ -58,7 +58,7 @@ struct sqlite_settings {
 /// A connection to a file. Thread safety: one thread after another may use it.
 class sqlite_file {
 public:
-    using outcome = std::expected<void, sqlite_error>;
+    using outcome = expected<void, sqlite_error>;
 
     explicit sqlite_file(std::string path) : path_(std::move(path)) {}
 
@@ -111,13 +111,13 @@ public:
     /// Returns whether a result code of the last call means that the disk is full.
     [[nodiscard]] bool is_full(int result) const noexcept;
     /// Returns the error for a result code of the last call.
-    [[nodiscard]] std::unexpected<sqlite_error> fail(int result) const;
+    [[nodiscard]] unexpected<sqlite_error> fail(int result) const;
     /// Returns the error of the last call.
-    [[nodiscard]] std::unexpected<sqlite_error> fail() const {
+    [[nodiscard]] unexpected<sqlite_error> fail() const {
         return fail(::sqlite3_extended_errcode(connection_.get()));
     }
-    [[nodiscard]] std::unexpected<sqlite_error> fail(sqlite_errc code, std::string detail) const {
-        return std::unexpected(sqlite_error{code, path_, std::move(detail)});
+    [[nodiscard]] unexpected<sqlite_error> fail(sqlite_errc code, std::string detail) const {
+        return unexpected(sqlite_error{code, path_, std::move(detail)});
     }
 
 private:
@@ -390,7 +390,7 @@ inline bool sqlite_file::is_full(int result) const noexcept {
     return cause == ENOSPC || cause == EDQUOT || cause == EFBIG;
 }
 
-inline std::unexpected<sqlite_error> sqlite_file::fail(int result) const {
+inline unexpected<sqlite_error> sqlite_file::fail(int result) const {
     sqlite_errc code = is_full(result) ? sqlite_errc::no_space : sqlite_errc::failed;
     switch (result & 0xFF) {
         case SQLITE_CANTOPEN:
@@ -408,4 +408,4 @@ inline std::unexpected<sqlite_error> sqlite_file::fail(int result) const {
     return fail(code, has_message ? ::sqlite3_errmsg(db) : ::sqlite3_errstr(result));
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -21,7 +21,7 @@
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The layout of a write-ahead log with pages of one size.
 class log_format {
@@ -172,4 +172,4 @@ inline int log_format::find_damaged_frame(sqlite3_file& log, const header& h) co
     }
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -19,7 +19,7 @@
 
 #include <coterie/adapt/detail/sqlite/file.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Extends the write-ahead log of a file. Requires: the connection has read.
 class log_space {
@@ -56,4 +56,4 @@ private:
     std::vector<std::byte> zeros_ = std::vector<std::byte>(chunk_bytes);
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -25,7 +25,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Reads and writes for one connection. It checks nothing until `start`.
 class page_checksums {
@@ -168,4 +168,4 @@ inline int page_checksums::write(sqlite3_file& file, bool is_log, std::span<cons
     return result == SQLITE_OK ? write_page(file, is_log, page_, end - page_bytes_) : result;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

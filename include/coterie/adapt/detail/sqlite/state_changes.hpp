@@ -13,7 +13,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 struct state_changes {
     /// The memory that a row takes besides its key and its value.
@@ -71,4 +71,4 @@ struct state_changes {
     std::uint64_t index = 0;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -11,7 +11,6 @@
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,9 +22,10 @@
 #include <coterie/adapt/detail/sqlite/state_rows.hpp>
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/adapt/sqlite_error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The first error is sticky, and no state changes after it. Thread safety: one thread after another may use it.
 class state_folder {
@@ -70,7 +70,7 @@ private:
         if (!error_) error_ = rows.error();
         return !error_;
     }
-    bool is_ok(const std::expected<void, file_errc>& done, const std::string& path);
+    bool is_ok(const expected<void, file_errc>& done, const std::string& path);
     void remove(const std::string& path) {
         const auto removed = files_.remove(path);
         if (!removed.has_value() && removed.error() != file_errc::not_found) is_ok(removed, path);
@@ -102,8 +102,7 @@ inline std::uint64_t state_folder::generation_of(std::string_view name) noexcept
     return rest == ".sqlite" || rest == ".sqlite-wal" ? generation : 0;
 }
 
-inline bool state_folder::is_ok(const std::expected<void, file_errc>& done,
-                                const std::string& path) {
+inline bool state_folder::is_ok(const expected<void, file_errc>& done, const std::string& path) {
     if (done.has_value() || error_) return !error_;
     const sqlite_errc code = done.error() == file_errc::in_use     ? sqlite_errc::in_use
                              : done.error() == file_errc::no_space ? sqlite_errc::no_space
@@ -119,7 +118,7 @@ inline state_folder::state_folder(std::string directory, const char* vfs, std::s
     if (!is_ok(files_.take_directory(directory_), directory_)) return;
     const auto found = files_.list(directory_);
     if (!found.has_value()) {
-        is_ok(std::unexpected(found.error()), directory_);
+        is_ok(unexpected(found.error()), directory_);
         return;
     }
     for (const file_entry& f : *found)
@@ -228,4 +227,4 @@ inline void state_folder::remove_old_state() {
     remove(path + "-wal");
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -17,7 +17,7 @@
 
 #include <coterie/adapt/detail/sqlite/state_rows.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Thread safety: any thread may call.
 class state_reader {
@@ -93,4 +93,4 @@ private:
     std::thread thread_{[this] { run(); }};
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

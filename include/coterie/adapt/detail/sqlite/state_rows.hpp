@@ -21,7 +21,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The first error is sticky, and all later calls do nothing. Thread safety: one thread after another may use it.
 class state_rows {
@@ -181,4 +181,4 @@ inline void state_rows::commit() {
     if (begin() && is_ok(file_.run("COMMIT")) && is_unlogged_) is_ok(file_.sync());
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -23,8 +22,9 @@
 #include <coterie/adapt/sqlite_error.hpp>
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Does its jobs in order, and stops at the first error. Thread safety: all calls belong to one thread.
 class state_worker {
@@ -77,7 +77,7 @@ public:
             folder_.remove_old_state();
         });
     }
-    std::expected<report, sqlite_error> poll();
+    expected<report, sqlite_error> poll();
 
 private:
     static constexpr std::size_t most_waiting_bytes = std::size_t{4} << 20;
@@ -135,9 +135,9 @@ inline void state_worker::open_readers(std::uint64_t index) {
     });
 }
 
-inline auto state_worker::poll() -> std::expected<report, sqlite_error> {
+inline auto state_worker::poll() -> expected<report, sqlite_error> {
     const std::lock_guard lock(mutex_);
-    if (error_) return std::unexpected(*error_);
+    if (error_) return unexpected(*error_);
     return report{.progress = {.durable = durable_,
                                .is_busy = !jobs_.empty(),
                                .copy_has_room = waiting_bytes_ < most_waiting_bytes,
@@ -178,4 +178,4 @@ inline void state_worker::finish_copy(std::uint64_t index, std::string header) {
     });
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -14,7 +14,7 @@
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Requires: it is destroyed before its connection. Parameters count from 1 and columns from 0, as in SQLite.
 class sqlite_statement {
@@ -86,4 +86,4 @@ private:
     std::unique_ptr<sqlite3_stmt, finalizer> statement_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

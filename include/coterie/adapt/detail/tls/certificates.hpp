@@ -14,15 +14,15 @@
 #include <openssl/x509v3.h>
 
 #include <cstddef>
-#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <system_error>
 
 #include <coterie/adapt/tls_context.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 inline bool equals_name(const ASN1_STRING* text, std::string_view name) {
     unsigned char* utf8 = nullptr;
@@ -64,8 +64,8 @@ inline const char* find_node_mismatch(X509* certificate, std::string_view name) 
 }
 
 /// Returns the error for a file that OpenSSL has just refused, and empties OpenSSL's queue of errors.
-inline std::unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& path,
-                                                  std::string why) {
+inline unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& path,
+                                             std::string why) {
     const unsigned long cause = ERR_get_error();
     const char* const reason = cause == 0 ? nullptr : ERR_reason_error_string(cause);
     ERR_clear_error();
@@ -75,11 +75,11 @@ inline std::unexpected<tls_error> refuse_tls_file(tls_errc code, const std::stri
         // For a key, OpenSSL's reasons mislead: a passphrase is "interrupted or cancelled".
         why.append(" (").append(reason).append(")");
     }
-    return std::unexpected(tls_error{code, path + ": " + why});
+    return unexpected(tls_error{code, path + ": " + why});
 }
 
 /// Makes a context for both ends of connections.
-inline std::expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_options& files) {
+inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_options& files) {
     using enum tls_errc;
     ERR_clear_error();
     std::shared_ptr<SSL_CTX> made(SSL_CTX_new(TLS_method()), SSL_CTX_free);
@@ -108,4 +108,4 @@ inline std::expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const t
     return made;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -28,7 +28,7 @@
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/core/callback.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 class openssl_stream final : public tls_stream {
 public:
@@ -211,4 +211,4 @@ private:
     const char* failure_ = nullptr;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -5,15 +5,15 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <span>
 #include <string>
 #include <vector>
 
 #include <coterie/adapt/tls_context.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// One end of a TLS connection, without I/O. All reasons are constants, so a log can count each one.
 class tls_stream {
@@ -55,7 +55,7 @@ public:
     /// Begins a connection. `address` is the "host:port" that a client dials.
     virtual std::unique_ptr<tls_stream> begin(tls_role role, const std::string& address) = 0;
     /// Checks that the certificate is that of a node. Reloads then check the same.
-    virtual std::expected<void, tls_error> use_for_node(const std::string& name) = 0;
+    virtual expected<void, tls_error> use_for_node(const std::string& name) = 0;
 };
 
 /// Begins a TLS connection. Returns null without a context.
@@ -64,4 +64,4 @@ inline std::unique_ptr<tls_stream> begin_tls(const std::shared_ptr<tls_context>&
     return context == nullptr ? nullptr : tls_provider::of(*context).begin(role, address);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -13,7 +13,7 @@
 
 #include <coterie/adapt/detail/name_resolver.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The addresses that are known at one time.
 struct zookeeper_addresses {
@@ -39,4 +39,4 @@ inline zookeeper_addresses known_addresses(const std::vector<std::string>& names
     return found;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

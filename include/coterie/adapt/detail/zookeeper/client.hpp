@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <set>
@@ -27,9 +26,10 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The reads and transactions without a response. Thread safety: none.
 class zookeeper_client {
@@ -174,8 +174,8 @@ public:
 
     explicit zookeeper_protocol(zookeeper_client& client) : client_(&client) {}
 
-    std::expected<void, error> receive(const address& /*from*/, const message& m, steady_time now,
-                                       output& out) {
+    expected<void, error> receive(const address& /*from*/, const message& m, steady_time now,
+                                  output& out) {
         client_->receive(message(m), now);
         tell(out);
         return {};
@@ -202,4 +202,4 @@ private:
     zookeeper_client* client_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -24,7 +24,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Carries out one transaction.
 class zookeeper_commit final : public zookeeper_task {
@@ -236,4 +236,4 @@ inline void zookeeper_commit::conclude(const zookeeper_plan& plan, std::int64_t 
     finish({.revision = revision});
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -15,7 +15,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Returns the socket of a handle, or -1. The library's thread may replace it at any time.
 [[nodiscard]] inline int socket_of(zhandle_t* handle) noexcept {
@@ -50,4 +50,4 @@ inline void close_socket_on_exec(zhandle_t* handle) noexcept {
     ::fcntl(socket_of(handle), F_SETFD, FD_CLOEXEC);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -6,14 +6,14 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The parts of a connection string.
 struct zookeeper_ensemble {
@@ -25,22 +25,25 @@ struct zookeeper_ensemble {
 /// Returns whether a text that begins with a slash is a path that ZooKeeper allows.
 [[nodiscard]] inline bool is_zookeeper_path(const std::string& path) {
     const std::string closed = path + '/';
-    return !closed.contains("//") && !closed.contains("/./") && !closed.contains("/../") &&
+    return closed.find("//") == std::string::npos && closed.find("/./") == std::string::npos &&
+           closed.find("/../") == std::string::npos &&
            std::ranges::none_of(path, [](unsigned char c) { return c < ' ' || c == 0x7F; });
 }
 
 /// Parses a connection string. The chroot follows the last host, or each host. Errors: what is wrong with it.
-[[nodiscard]] inline std::expected<zookeeper_ensemble, std::string> parse_zookeeper_ensemble(
+[[nodiscard]] inline expected<zookeeper_ensemble, std::string> parse_zookeeper_ensemble(
     std::string_view text) {
     const auto malformed = [](std::string_view what, std::string_view part, std::string_view rule) {
-        return std::unexpected(
+        return unexpected(
             std::string(what).append(" \"").append(part).append("\": expected ").append(rule));
     };
     zookeeper_ensemble found;
     for (std::string_view rest = text; !rest.empty();) {
         std::string_view entry = rest.substr(0, rest.find(','));
         // A comma that no port follows belongs to the chroot.
-        if (entry.contains('/') && !rest.substr(entry.size()).contains(':')) entry = rest;
+        if (entry.find('/') != std::string_view::npos &&
+            rest.substr(entry.size()).find(':') == std::string_view::npos)
+            entry = rest;
         rest.remove_prefix(std::min(rest.size(), entry.size() + 1));
         entry.remove_prefix(std::min(entry.size(), entry.find_first_not_of(" \t\n")));
         if (entry.empty()) continue;
@@ -66,4 +69,4 @@ struct zookeeper_ensemble {
     return found;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

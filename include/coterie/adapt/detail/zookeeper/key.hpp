@@ -17,7 +17,7 @@
 #include <coterie/coordination/lock.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A node as it was read.
 struct zookeeper_node {
@@ -91,4 +91,4 @@ struct zookeeper_key {
 
 using zookeeper_keys = std::map<std::string, zookeeper_key>;
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

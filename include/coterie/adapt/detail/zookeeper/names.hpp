@@ -21,14 +21,14 @@
 
 #include <coterie/adapt/zookeeper_path.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Marks the names of twins and keepers. They begin with '~', which Curator sorts after all of its places.
 inline constexpr std::string_view zookeeper_twin_mark = "%+";
 
 /// Returns whether a node is a twin or a keeper, and so is no key.
 [[nodiscard]] inline bool is_zookeeper_helper(std::string_view name) noexcept {
-    return name.starts_with('~') && name.contains(zookeeper_twin_mark);
+    return name.starts_with('~') && name.find(zookeeper_twin_mark) != std::string_view::npos;
 }
 
 /// Returns the sequence number of a place of this library.
@@ -42,7 +42,7 @@ inline constexpr std::string_view zookeeper_twin_mark = "%+";
     constexpr std::array<std::string_view, 6> marks{"-lock-",   "-latch-",  "__READ__",
                                                     "__WRIT__", "__lock__", "__rlock__"};
     constexpr std::size_t digits = 10;
-    if (name.starts_with('~') || name.contains('/')) return std::nullopt;
+    if (name.starts_with('~') || name.find('/') != std::string_view::npos) return std::nullopt;
     for (const std::string_view mark : marks) {
         const std::size_t at = name.rfind(mark);
         if (at == name.npos || name.size() - at - mark.size() < digits) continue;
@@ -111,4 +111,4 @@ inline constexpr std::string_view zookeeper_twin_mark = "%+";
     return path;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

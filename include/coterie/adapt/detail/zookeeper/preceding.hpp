@@ -16,7 +16,7 @@
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <coterie/coordination/lock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Lists the queue without a watch, since each change there would wake all waiters. Then it watches the one place.
 class zookeeper_preceding final : public zookeeper_task {
@@ -117,4 +117,4 @@ inline void zookeeper_preceding::choose(const std::string& folder, const std::st
     chosen_->nodes.escaped.path = zookeeper_child(folder, name);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -18,7 +18,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// A task that takes its keys from the view.
 class zookeeper_look : public zookeeper_task {
@@ -158,4 +158,4 @@ inline void zookeeper_poll::advance() {
     if (is_over_) sync();
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -31,7 +31,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// One session at a time. Thread safety: none.
 class zookeeper_session {
@@ -532,4 +532,4 @@ inline auto zookeeper_session::failure(int code, bool may_be_done, std::string_v
     }
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

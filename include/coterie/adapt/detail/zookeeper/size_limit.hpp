@@ -18,7 +18,7 @@
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The sizes that have passed on this connection, and the probes that were lost lately. Thread safety: none.
 class zookeeper_size_limit {
@@ -65,4 +65,4 @@ private:
     steady_time forget_at_;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -21,7 +21,7 @@
 #include <coterie/adapt/zookeeper_connection.hpp>
 #include <coterie/adapt/zookeeper_path.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Looks at a sample of the nodes beside the key of its request. Errors only leave the nodes where they are.
 class zookeeper_sweep final : public zookeeper_task {
@@ -89,4 +89,4 @@ private:
     std::int64_t newest_ = 0;
 };
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -24,7 +24,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// What all tasks of a link share.
 struct zookeeper_context {
@@ -33,7 +33,7 @@ struct zookeeper_context {
 
     /// Returns whether a key has the number of the session in its name, as marks and places do. No other client writes it.
     [[nodiscard]] bool is_own(const std::string& key) const {
-        return session.id() != 0 && key.contains(std::to_string(session.id()));
+        return session.id() != 0 && key.find(std::to_string(session.id())) != std::string::npos;
     }
     void remember(const std::string& key, zookeeper_key nodes) {
         if (known.size() / 2 >= options.max_keys) known.clear();
@@ -219,4 +219,4 @@ inline void zookeeper_task::find_place(zookeeper_key& k, const std::string& fold
         }));
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

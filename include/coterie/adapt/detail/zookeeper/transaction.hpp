@@ -25,7 +25,7 @@
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <coterie/coordination/transaction.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// The parts of a multi, and what the nodes are when it was carried out.
 class zookeeper_plan {
@@ -234,4 +234,4 @@ inline zookeeper_keys zookeeper_plan::outcome(std::uint64_t revision,
     return all;
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

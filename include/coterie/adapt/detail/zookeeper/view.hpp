@@ -25,7 +25,7 @@
 #include <coterie/adapt/zookeeper_path.hpp>
 #include <coterie/coordination/request.hpp>
 
-namespace coterie::inline v0::adapt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Nodes and their watches. It lives as long as its session. Thread safety: none.
 class zookeeper_view {
@@ -334,4 +334,4 @@ inline auto zookeeper_view::look_below(const std::string& prefix) -> std::option
     return std::move(w.found);
 }
 
-}  // namespace coterie::inline v0::adapt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -23,7 +23,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Stores what this node says of itself in its messages. No message leaves before that is durable.
 template <replicable C, class E, class M>
@@ -125,4 +125,4 @@ void basic_raft<C, E, M>::introduce(const std::string& to, steady_time now, outp
     m.clock = clock_value(now);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

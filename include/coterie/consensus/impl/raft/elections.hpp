@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 
@@ -21,9 +20,10 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Also who votes no longer by an entry that may not be committed: it can be the only one that has that entry, and that
 // the others may elect.
@@ -47,9 +47,9 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::campaign(steady_time now, output& out) -> result<void> {
     wake(now, out);
     if (role_ == raft_role::leader) return {};
-    if (!may_campaign()) return std::unexpected(raft_errc::unknown_member);
+    if (!may_campaign()) return unexpected(raft_errc::unknown_member);
     if (now < promised_until_ && has_promised(identity_.name, now))
-        return std::unexpected(raft_errc::leader_is_there);
+        return unexpected(raft_errc::leader_is_there);
     begin_election(options_.pre_vote ? raft_role::pre_candidate : raft_role::candidate, false, now,
                    out);
     return {};
@@ -210,10 +210,9 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     const std::size_t peer = find(node);
-    if (peer == nobody || peers_[peer].is_learner)
-        return std::unexpected(raft_errc::unknown_member);
+    if (peer == nobody || peers_[peer].is_learner) return unexpected(raft_errc::unknown_member);
     if (peer == self_) return {};
     successor_ = node;
     transfer_ends_at_ = saturating_add(now, options_.election_timeout);
@@ -234,4 +233,4 @@ bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     return true;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -18,7 +18,7 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
@@ -68,4 +68,4 @@ void basic_raft<C, E, M>::wake_voters(output& out) {
             (void)send(peers_[i].name, raft_kind::pre_vote, out);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -28,7 +28,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
@@ -221,4 +221,4 @@ raft_status basic_raft<C, E, M>::status() const {
     return s;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -11,7 +11,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -26,8 +25,9 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // The configuration that counts: the last one in the log, but for what a leader changes itself.
 template <replicable C, class E, class M>
@@ -104,11 +104,10 @@ const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody)
-        return std::unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     const bool is_pending = applied_ < pending_change_;
-    if (is_pending && options_.checks_changes) return std::unexpected(raft_errc::change_pending);
+    if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
     return {};
 }
 
@@ -156,9 +155,8 @@ auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_tim
         if (!quorums.has_value()) continue;
         // A rule may need more voters to elect than to commit. Only a disk that is lost anyway may leave too few.
         if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
-            return std::unexpected(raft_errc::no_quorum);
-        if (!quorums->is_commit_quorum(responding))
-            return std::unexpected(raft_errc::change_pending);
+            return unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding)) return unexpected(raft_errc::change_pending);
     }
     return {};
 }
@@ -178,7 +176,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes, change_path path,
                                          steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
+    if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
     std::vector<member_change> all(changes.begin(), changes.end());
     // A rule names its voters, so one that is down keeps its place, and only its disk is removed.
     for (const member_change& c : changes)
@@ -186,11 +184,11 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
             members_.disk_of(c.node) != nullptr && is_down(c.node, now))
             all.push_back({change_kind::add_voter, c.node});
     auto next = change(latest_members(), all, path);
-    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (!next.has_value()) return unexpected(raft_errc::bad_change);
     if (const auto safe = check_responding(*next, now); !safe.has_value()) {
         // A leader that hibernated again before the next attempt could never tell who responds.
         active_at_ = saturating_add(now, std::chrono::minutes(1));
-        return std::unexpected(safe.error());
+        return unexpected(safe.error());
     }
     return append_members(*std::move(next), now, out);
 }
@@ -198,9 +196,9 @@ auto basic_raft<C, E, M>::change_members(std::span<const member_change> changes,
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::leave_joint(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (const auto free = check_change(); !free.has_value()) return std::unexpected(free.error());
+    if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
     auto next = consensus::leave_joint(latest_members());
-    if (!next.has_value()) return std::unexpected(raft_errc::bad_change);
+    if (!next.has_value()) return unexpected(raft_errc::bad_change);
     return append_members(*std::move(next), now, out);
 }
 
@@ -257,7 +255,7 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     std::sort(voters.begin(), voters.end());
     configuration forced{.voters = std::move(voters)};
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
-        return std::unexpected(raft_errc::unknown_member);
+        return unexpected(raft_errc::unknown_member);
     if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
     wake(now, out);
     follow(term_ + 1, {}, now, out);
@@ -275,4 +273,4 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     return {};
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

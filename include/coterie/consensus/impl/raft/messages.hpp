@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,9 +21,10 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
@@ -50,12 +50,12 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
                                        output& out) -> result<std::size_t> {
     if (!is_own_cluster(from, m)) {
         refuse_cluster(from, m, now, out);
-        return std::unexpected(raft_errc::other_cluster);
+        return unexpected(raft_errc::other_cluster);
     }
     const std::size_t peer = find(from);
     const bool is_self = peer == nobody ? from == identity_.name : peer == self_;
     if (m.term > max_index || m.index > max_index || is_self)
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     if (peer == nobody || m.disk == 0) return peer;
     peer_progress& p = peers_[peer];
     // Who has lost its disk knows it as soon as it has an entry, and does not ask to be elected. So another disk of who
@@ -67,22 +67,22 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
     if (role_ == raft_role::leader &&
         (m.term < term_ || ((p.match > 0 || p.match_round > 0) && !is_fresh)))
-        return std::unexpected(raft_errc::lost_disk);
+        return unexpected(raft_errc::lost_disk);
     if (std::exchange(p.new_disk, m.disk) == 0)
         tell({.what = raft_event::kind::disk_lost, .node = p.name}, out);
-    return std::unexpected(raft_errc::lost_disk);
+    return unexpected(raft_errc::lost_disk);
 }
 
 // What no correct node sends is found before it has changed anything.
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t peer,
                                         const message& m) const -> result<void> {
-    if (m.log_term > m.term) return std::unexpected(raft_errc::contradiction);
+    if (m.log_term > m.term) return unexpected(raft_errc::contradiction);
     switch (m.kind) {
         case raft_kind::pre_vote:
         case raft_kind::vote: return {};
         case raft_kind::read_answer:
-            if (m.term == term_ && from != leader_) return std::unexpected(raft_errc::stranger);
+            if (m.term == term_ && from != leader_) return unexpected(raft_errc::stranger);
             return {};
         case raft_kind::append:
         case raft_kind::heartbeat:
@@ -91,18 +91,17 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
             // Two leaders of one term: somebody lies.
             if (m.term == term_ && (role_ == raft_role::leader ||
                                     (!leader_.empty() && !detail::same_name(leader_, from))))
-                return std::unexpected(raft_errc::contradiction);
+                return unexpected(raft_errc::contradiction);
             if (m.kind == raft_kind::append) return check_entries(m);
             return m.kind == raft_kind::snapshot ? check_part(m) : result<void>();
         default: break;
     }
-    if (peer == nobody) return std::unexpected(raft_errc::stranger);
+    if (peer == nobody) return unexpected(raft_errc::stranger);
     if (m.kind == raft_kind::proposal && !m.entries.marks().empty())
-        return std::unexpected(
-            raft_errc::contradiction);  // commands are all that anybody may propose
+        return unexpected(raft_errc::contradiction);  // commands are all that anybody may propose
     if (m.kind == raft_kind::append_answer && m.term == term_ && role_ == raft_role::leader &&
         m.index > last_index())
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     return {};
 }
 
@@ -269,4 +268,4 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& 
     }
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -18,7 +18,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Where the disk is far behind, the last writes are known to be durable together.
 template <replicable C, class E, class M>
@@ -141,4 +141,4 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     commit_ = std::max(commit_, std::min(r.commit, last_index()));
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

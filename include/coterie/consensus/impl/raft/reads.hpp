@@ -12,7 +12,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 
@@ -23,8 +22,9 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // --- rounds ----------------------------------------------------------------------------------------
 
@@ -173,8 +173,8 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (leader_.empty()) return std::unexpected(raft_errc::not_leader);
-    if (reads_.size() >= options_.max_reads) return std::unexpected(raft_errc::busy);
+    if (leader_.empty()) return unexpected(raft_errc::not_leader);
+    if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
     const std::uint64_t number = ++last_read_;
     reads_.push_back(
         {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
@@ -292,19 +292,19 @@ bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
-        return std::unexpected(raft_errc::no_lease);
+        return unexpected(raft_errc::no_lease);
     return {};
 }
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_time now) const
     -> result<void> {
-    if (fresh_clock_ == 0 || applied_ < fresh_commit_) return std::unexpected(raft_errc::too_old);
+    if (fresh_clock_ == 0 || applied_ < fresh_commit_) return unexpected(raft_errc::too_old);
     const nanoseconds age(static_cast<nanoseconds::rep>(clock_value(now) - fresh_clock_));
-    if (age > shortened(max_age)) return std::unexpected(raft_errc::too_old);
+    if (age > shortened(max_age)) return unexpected(raft_errc::too_old);
     return {};
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

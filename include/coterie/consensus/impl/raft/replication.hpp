@@ -8,7 +8,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -23,10 +22,11 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/quorum/node_set.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // --- the leader ------------------------------------------------------------------------------------
 
@@ -36,18 +36,18 @@ auto basic_raft<C, E, M>::check_commands(std::span<const C> commands) -> result<
     if constexpr (checks_commands)
         for (const C& c : commands)
             if (const result<void> good = check_(c); !good.has_value())
-                return std::unexpected(good.error());
+                return unexpected(good.error());
     std::size_t bytes = commands.size() * sizeof(C);
     if constexpr (detail::sized_command<C>) {
         bytes = 0;
         for (const C& c : commands) {
             const std::size_t size = detail::command_bytes(c);  // may encode the command
-            if (size > options_.max_command_bytes) return std::unexpected(raft_errc::too_large);
+            if (size > options_.max_command_bytes) return unexpected(raft_errc::too_large);
             bytes += size;
         }
     }
     if (commands.size() > 1 && bytes > options_.max_uncommitted_bytes)
-        return std::unexpected(raft_errc::too_large);
+        return unexpected(raft_errc::too_large);
     return bytes;
 }
 
@@ -55,9 +55,8 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::propose(std::span<const C> commands, steady_time now, output& out)
     -> result<std::uint64_t> {
     const result<std::size_t> bytes = role_ == raft_role::leader ? check_commands(commands) : 0;
-    const result<std::uint64_t> index = bytes.has_value()
-                                            ? append_commands(commands, *bytes, now, out)
-                                            : std::unexpected(bytes.error());
+    const result<std::uint64_t> index =
+        bytes.has_value() ? append_commands(commands, *bytes, now, out) : unexpected(bytes.error());
     if (!index.has_value()) ++refused_proposals_;
     return index;
 }
@@ -66,11 +65,10 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
                                           steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (role_ != raft_role::leader || self_ == nobody)
-        return std::unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return std::unexpected(raft_errc::handing_over);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > options_.max_uncommitted_bytes)
-        return std::unexpected(raft_errc::busy);
+        return unexpected(raft_errc::busy);
     if (commands.empty()) return log_.next();
     return append_own([&](entry_run<C>& log) { log.push_all(term_, commands); }, now, out);
 }
@@ -79,10 +77,9 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (leader_.empty() || role_ == raft_role::leader)
-        return std::unexpected(raft_errc::not_leader);
+    if (leader_.empty() || role_ == raft_role::leader) return unexpected(raft_errc::not_leader);
     if (const result<std::size_t> good = check_commands(commands); !good.has_value())
-        return std::unexpected(good.error());
+        return unexpected(good.error());
     const bool has_one = !out.messages.empty() && out.messages.back().to == leader_ &&
                          out.messages.back().message.kind == raft_kind::proposal;
     message* m = has_one ? &out.messages.back().message : nullptr;
@@ -313,11 +310,11 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
     const std::uint64_t first_term = e.term_at(e.first());
     if (e.first() != m.index + 1 || first_term == 0 || first_term < m.log_term ||
         e.term_at(e.next() - 1) > m.term)
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     // Codecs yield valid members alone; but not every message has come by a wire.
     for (const entry_mark& mark : e.marks())
         if (mark.kind == entry_kind::members && !mark.members.validate().has_value())
-            return std::unexpected(raft_errc::contradiction);
+            return unexpected(raft_errc::contradiction);
     // No leader has so much that is not committed, with the entries by which each of many has begun its term.
     constexpr std::size_t beginnings = std::size_t{32} << 10;
     if (waiting_bytes_ <= beginnings) return {};
@@ -327,7 +324,7 @@ auto basic_raft<C, E, M>::check_entries(const message& m) const -> result<void> 
     if (last_term() < m.term) most = std::max(most, options_.max_snapshot_bytes);
     most += beginnings;
     if (m.commit < e.next() - 1 && waiting_bytes_ > most && waiting_bytes_ + bytes > most)
-        return std::unexpected(raft_errc::busy);
+        return unexpected(raft_errc::busy);
     return {};
 }
 
@@ -428,4 +425,4 @@ void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, ou
     if (has_changed && role_ == raft_role::leader) lead_members(now, out);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -16,7 +16,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Nobody leads, or this node follows somebody, in this term or in a later one. A follower that only hears of a new term
 // goes on to wait as before: else one that cannot win, and asks first each time, would keep those from asking who can.
@@ -87,4 +87,4 @@ bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
                                              : led_until_);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -24,10 +23,11 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // --- on this node's disk ---------------------------------------------------------------------------
 
@@ -192,11 +192,11 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::send_snapshot(std::span<const std::byte> state, steady_time now,
                                         output& out) -> result<void> {
     is_state_wanted_ = false;
-    if (role_ != raft_role::leader) return std::unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     if (state.size() > options_.max_snapshot_bytes) {
         ++too_large_snapshots_;
         decline_snapshot(transfer_failure::too_large, now, out);
-        return std::unexpected(raft_errc::too_large);
+        return unexpected(raft_errc::too_large);
     }
     leaving_ = {.index = applied_, .log_term = term_of(applied_), .bytes = {}};
     writer w(leaving_.bytes);
@@ -261,10 +261,10 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::check_part(const message& m) const -> result<void> {
     if (m.index <= commit_) return {};
     if (m.size > options_.max_snapshot_bytes + max_members_bytes)
-        return std::unexpected(raft_errc::too_large);
+        return unexpected(raft_errc::too_large);
     // Entries have to follow. Nobody who counts gets there.
     if (m.index > max_index / 2 || m.offset > m.size || m.part.size() > m.size - m.offset)
-        return std::unexpected(raft_errc::contradiction);
+        return unexpected(raft_errc::contradiction);
     return {};
 }
 
@@ -349,4 +349,4 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     release_reads(out);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

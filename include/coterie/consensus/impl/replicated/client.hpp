@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <utility>
@@ -20,28 +19,28 @@
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
-    if (commands.size() > options_.max_under_way) return std::unexpected(raft_errc::too_large);
+    if (stopped_by_) return unexpected(*stopped_by_);
+    if (commands.size() > options_.max_under_way) return unexpected(raft_errc::too_large);
     if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
-        return std::unexpected(raft_errc::state_too_large);
+        return unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
         const std::size_t size = bytes_of(c);
-        if (size > options_.raft.max_command_bytes) return std::unexpected(raft_errc::too_large);
-        if (const result<void> good = check_(c); !good.has_value())
-            return std::unexpected(good.error());
+        if (size > options_.raft.max_command_bytes) return unexpected(raft_errc::too_large);
+        if (const result<void> good = check_(c); !good.has_value()) return unexpected(good.error());
         bytes += size;
     }
     if (requests_.size() - begin_ + commands.size() > options_.max_under_way ||
         (under_way_bytes_ > 0 && bytes > options_.raft.max_uncommitted_bytes))
-        return std::unexpected(raft_errc::busy);
+        return unexpected(raft_errc::busy);
     // Nothing has changed so far, so a codec that throws for a bad command costs only this call.
     return stop_on_exception([&] { return enqueue(commands, bytes, now, out); });
 }
@@ -56,7 +55,7 @@ auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> comman
     for (const auto& c : commands) requests_.push_back({c});
     const auto take_back = [&](raft_errc why) {
         requests_.resize(before, request{{}, true});
-        return std::unexpected(why);
+        return unexpected(why);
     };
     if (session_ == 0) {
         must_send_ = must_send_ || asked_by_ == 0;
@@ -197,4 +196,4 @@ void basic_replicated<S, M>::finish_known(output& out) {
     if (!is_open) session_ = 0;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

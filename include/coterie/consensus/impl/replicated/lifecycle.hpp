@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,12 +19,13 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/start_number.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable_machine S, class M>
 basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicated_options options,
@@ -78,9 +78,9 @@ void basic_replicated<S, M>::start(steady_time now, output& out) {
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::receive(const std::string& from, const message& m, steady_time now,
                                      output& out) -> result<void> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if (stopped_by_) return unexpected(*stopped_by_);
     if constexpr (is_stored)
-        if (disk_.must_refuse(m)) return std::unexpected(raft_errc::busy);
+        if (disk_.must_refuse(m)) return unexpected(raft_errc::busy);
     const result<void> taken = raft_.receive(from, m, now, out);
     if constexpr (is_stored)
         if (taken.has_value() && is_on_disk()) disk_.receive(*this, from, m, now, out);
@@ -117,8 +117,8 @@ void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
-    -> std::expected<void, decode_error> {
-    std::expected<void, decode_error> loaded;
+    -> expected<void, decode_error> {
+    expected<void, decode_error> loaded;
     if constexpr (is_stored)
         if (is_on_disk()) loaded = disk_.restore(*this, s);
     if constexpr (encodable<S>)
@@ -144,10 +144,10 @@ void basic_replicated<S, M>::stream_changed(const std::string& peer, stream_stat
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
-    if (stopped_by_) return std::unexpected(*stopped_by_);
+    if (stopped_by_) return unexpected(*stopped_by_);
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

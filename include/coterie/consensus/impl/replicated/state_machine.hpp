@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -22,9 +21,10 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::consensus {
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 // Does what follows from the last call: loads a state that has arrived, applies what is committed, and sends what
 // waits.
@@ -141,20 +141,19 @@ std::vector<std::byte> basic_replicated<S, M>::encode_state() const {
 template <replicable_machine S, class M>
 template <class State>
 auto basic_replicated<S, M>::decode_state(std::span<const std::byte> state)
-    -> std::expected<std::pair<session_table<answer>, State>, decode_error> {
+    -> expected<std::pair<session_table<answer>, State>, decode_error> {
     reader r(state, coterie::detail::stored_limits());
     auto sessions = r.read<session_table<answer>>();
     auto machine = r.read<State>();
-    if (!r.finish() || !sessions.has_value() || !machine.has_value())
-        return std::unexpected(r.error());
+    if (!r.finish() || !sessions.has_value() || !machine.has_value()) return unexpected(r.error());
     return std::pair(*std::move(sessions), *std::move(machine));
 }
 
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::load_state(std::span<const std::byte> state)
-    -> std::expected<void, decode_error> {
+    -> expected<void, decode_error> {
     auto decoded = decode_state<S>(state);
-    if (!decoded.has_value()) return std::unexpected(decoded.error());
+    if (!decoded.has_value()) return unexpected(decoded.error());
     sessions_ = std::move(decoded->first);
     machine_ = std::move(decoded->second);
     snapshot_bytes_ = state.size();
@@ -223,4 +222,4 @@ void basic_replicated<S, M>::pass_time(steady_time now, output& out) {
     (void)raft_.propose(e, now, out);
 }
 
-}  // namespace coterie::inline v0::consensus
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

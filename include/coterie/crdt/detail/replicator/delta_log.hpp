@@ -9,12 +9,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>
@@ -23,7 +23,7 @@
 #include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// An encoded record or snapshot. The replicator encodes it itself, because it needs to know the size.
 struct log_entry {
@@ -43,17 +43,17 @@ public:
     [[nodiscard]] std::uint64_t snapshots() const noexcept { return snapshots_; }
 
     /// Merges a stored entry into a state and a lineage.
-    std::expected<void, std::string> read(persist_token token, const log_entry& entry,
-                                          bool is_snapshot, shared& state, stored_lineage& of) {
+    expected<void, std::string> read(persist_token token, const log_entry& entry, bool is_snapshot,
+                                     shared& state, stored_lineage& of) {
         reader r(entry.bytes, coterie::detail::stored_limits());
         if (r.boolean()) {
-            if (!has_own_signature(r)) return std::unexpected("it holds another type of value");
+            if (!has_own_signature(r)) return unexpected("it holds another type of value");
             of.name = r.value<causality::replica_id>();
             of.witnesses = r.value<std::vector<std::string>>();
             of.sealed = r.value<std::vector<causality::replica_id>>();
         }
         const auto delta = r.value<shared>();
-        if (!r.finish()) return std::unexpected(to_string(r.error()));
+        if (!r.finish()) return unexpected(to_string(r.error()));
         state.merge(delta);
         last_ = token;
         (is_snapshot ? snapshot_bytes_ : record_bytes_) += entry.bytes.size();
@@ -124,7 +124,7 @@ private:
     std::uint64_t snapshots_ = 0;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
 
 /// The bytes as they are, up to the end of the record.
 template <>
@@ -132,7 +132,7 @@ struct coterie::codec<coterie::crdt::detail::log_entry> {
     using entry = crdt::detail::log_entry;
 
     static void encode(writer& w, const entry& x) { w.raw(x.bytes); }
-    static std::expected<entry, decode_error> decode(reader& r) {
+    static expected<entry, decode_error> decode(reader& r) {
         const auto bytes = r.raw(r.remaining());
         return r.result(entry{{bytes.begin(), bytes.end()}});
     }

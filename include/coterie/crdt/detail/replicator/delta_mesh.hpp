@@ -16,7 +16,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -25,6 +24,7 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
@@ -32,7 +32,7 @@
 #include <coterie/crdt/detail/replicator/shared_state.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <delta_lattice State>
 class delta_mesh {
@@ -108,8 +108,8 @@ public:
         return numbers;
     }
 
-    std::expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
-                                                   steady_time now, output& out);
+    expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
+                                              steady_time now, output& out);
     void tick(steady_time now, output& out);
     /// Returns `steady_time::max()` if nothing is due.
     [[nodiscard]] steady_time next_deadline() const noexcept {
@@ -181,9 +181,9 @@ private:
 };
 
 template <delta_lattice State>
-std::expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
-                                                                  const message& m, steady_time now,
-                                                                  output& out) {
+expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
+                                                             const message& m, steady_time now,
+                                                             output& out) {
     const peer* const sender = exchange_.find(from);
     if (sender == nullptr) return exchange_.refuse(anti_entropy_errc::unknown_peer);
     if (m.report.has_value()) take_report(links_[from], *m.report);
@@ -320,4 +320,4 @@ void delta_mesh<State>::pass_messages(output& out) {
     exchanged_.clear();
 }
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -29,7 +29,7 @@
 #include <coterie/crdt/detail/count_shares.hpp>
 #include <coterie/crdt/g_counter.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// What the log keeps of a lineage.
 struct stored_lineage {
@@ -120,4 +120,4 @@ private:
     bool is_changed_ = true;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -5,17 +5,17 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>
 #include <coterie/crdt/detail/replicator/shared_state.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Tells how far each peer of a writer has acknowledged the writer's deltas.
 ///
@@ -42,7 +42,7 @@ struct mesh_message {
     friend bool operator==(const mesh_message&, const mesh_message&) = default;
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
 
 /// The session, the hash, a count, and the session and number of each peer, sorted.
 template <>
@@ -58,7 +58,7 @@ struct coterie::codec<coterie::crdt::detail::progress_report> {
             w.varint(number);
         }
     }
-    static std::expected<report, decode_error> decode(reader& r) {
+    static expected<report, decode_error> decode(reader& r) {
         report x;
         x.session = r.fixed<std::uint64_t>();
         x.nodes = r.fixed<std::uint64_t>();
@@ -81,7 +81,7 @@ struct coterie::codec<coterie::crdt::detail::mesh_message<State>> {
         encode_to(w, m.exchange);
         encode_to(w, m.report);
     }
-    static std::expected<message, decode_error> decode(reader& r) {
+    static expected<message, decode_error> decode(reader& r) {
         message m;
         m.exchange = r.value<decltype(m.exchange)>();
         m.report = r.value<decltype(m.report)>();

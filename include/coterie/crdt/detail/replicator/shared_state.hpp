@@ -3,15 +3,15 @@
 
 // What replicators exchange and store: the value of the user, and what the replicators need to know about it.
 
-#include <expected>
 #include <utility>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/lattice.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// A state or a delta. A lattice, in which `is_second_hand` does not count.
 template <delta_lattice State>
@@ -51,7 +51,7 @@ struct reused_dots<shared_state<State>> {
     }
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
 
 /// Whether it is second-hand, the versions, and the value.
 template <class State>
@@ -63,7 +63,7 @@ struct coterie::codec<coterie::crdt::detail::shared_state<State>> {
         encode_to(w, x.versions);
         encode_to(w, x.value);
     }
-    static std::expected<shared, decode_error> decode(reader& r) {
+    static expected<shared, decode_error> decode(reader& r) {
         shared x;
         x.is_second_hand = r.boolean();
         x.versions = r.value<crdt::g_counter<>>();

@@ -25,7 +25,7 @@
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
 
-namespace coterie::inline v0::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 /// Says what a type holds that can be taken over.
 template <class Value>
@@ -195,4 +195,4 @@ struct quota_heir {
     }
 };
 
-}  // namespace coterie::inline v0::crdt::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -15,7 +15,7 @@
 
 #include <coterie/core/clock.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Returns a pause that has been doubled for each failure, up to `most` times. Requires: pause >= 0.
 [[nodiscard]] constexpr std::chrono::nanoseconds doubled(std::chrono::nanoseconds pause,
@@ -121,4 +121,4 @@ private:
     std::optional<steady_time> due_;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -17,7 +17,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// A wall time minus the steady time of this node.
 using clock_offset = std::chrono::milliseconds;
@@ -103,4 +103,4 @@ private:
     std::vector<vote> votes_;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

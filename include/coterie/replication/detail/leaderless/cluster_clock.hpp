@@ -31,7 +31,7 @@
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_message.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// The clock of one node. The coordinator and the replica of a `replicated_map` share one.
 class cluster_clock {
@@ -302,4 +302,4 @@ inline auto cluster_clock::before(milliseconds age, steady_time now) -> timestam
     return timestamp_of(std::min(time, since_epoch(now) + *believed_ + max_clock_skew) - age);
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -9,7 +9,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/replication/store_event.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Event>
 struct event_dispatcher {
@@ -33,4 +33,4 @@ struct event_dispatcher {
     }
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

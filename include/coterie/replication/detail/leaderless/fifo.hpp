@@ -10,7 +10,7 @@
 
 #include <coterie/core/assert.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Complexity: amortised constant. Thread safety: none.
 template <class T>
@@ -36,4 +36,4 @@ private:
     std::size_t first_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -15,7 +15,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/same_value.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class Key, class Value>
 struct handover {
@@ -93,4 +93,4 @@ private:
     bool is_responding_ = false;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -14,7 +14,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 #if defined(__GLIBCXX__) && defined(__x86_64__) && defined(__LP64__)
 inline constexpr bool has_std_hash_of_releases = true;
@@ -62,4 +62,4 @@ template <class Key>
         return hash_of(secret, key, fingerprint);
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

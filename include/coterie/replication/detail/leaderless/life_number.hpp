@@ -10,7 +10,7 @@
 #include <coterie/core/detail/start_number.hpp>
 #include <coterie/replication/store_event.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Returns a number that no other start of any node has.
 ///
@@ -23,4 +23,4 @@ template <class Key>
            coterie::detail::mix64(static_cast<std::uint64_t>(wall.time_since_epoch().count()));
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

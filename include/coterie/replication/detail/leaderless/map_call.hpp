@@ -4,7 +4,6 @@
 // The call objects (core/detail/call_front.hpp) for the reads and writes of `replicated_map`.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -12,17 +11,18 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/request_error.hpp>
 #include <coterie/replication/store_event.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// What reads and writes have in common.
 template <class Value, coterie::detail::call_effect Effect>
 class map_call : public coterie::detail::call_type<Value, request_error, Effect> {
 public:
-    using begun = std::expected<std::uint64_t, call_error<request_error>>;
+    using begun = expected<std::uint64_t, call_error<request_error>>;
 
     std::optional<call_result<Value, request_error>> take(const auto& /*hosted*/,
                                                           const auto& e) const {
@@ -30,14 +30,14 @@ public:
         if (response.result == outcome::ok) return response.value;
         const request_error cause(response.result, response.needed, response.got);
         const bool is_late = response.result == outcome::timeout;
-        return std::unexpected(
+        return unexpected(
             call_error<request_error>{.code = is_late ? call_errc::timed_out : call_errc::failed,
                                       .is_indeterminate = this->writes && cause.is_indeterminate(),
                                       .cause = cause});
     }
 
 protected:
-    [[nodiscard]] static begun begun_as(const std::expected<std::uint64_t, not_sent>& number) {
+    [[nodiscard]] static begun begun_as(const expected<std::uint64_t, not_sent>& number) {
         if (number.has_value()) return *number;
         const bool is_overloaded = number.error() == not_sent::overloaded;
         return map_call::not_applied(is_overloaded ? call_errc::overloaded : call_errc::failed,
@@ -78,4 +78,4 @@ private:
     write_options options_;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -19,7 +19,7 @@
 #include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/store_message.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// The transfers in one direction. Each holds the bytes of one message, until its peer has been silent for too long.
 class part_transfers {
@@ -125,4 +125,4 @@ private:
     static constexpr std::size_t most_transfers = 16;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -4,15 +4,15 @@
 // Checks that a key with its value or update can travel in a store_message, and that the receiver can decode it.
 
 #include <cstddef>
-#include <expected>
 #include <initializer_list>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// The limits of a payload as long as no host has named any.
 inline constexpr decode_limits any_payload{.max_bytes = ~std::size_t{0},
@@ -61,13 +61,13 @@ template <encodable Key, encodable T>
 
 /// Encodes a key and its companion into `scratch`, and decodes them within the limits. Errors: those of the decoder.
 template <encodable Key, encodable T>
-[[nodiscard]] std::expected<void, decode_errc> read_back(const Key& key, const T& x,
-                                                         const decode_limits& limits,
-                                                         std::vector<std::byte>& scratch) {
+[[nodiscard]] expected<void, decode_errc> read_back(const Key& key, const T& x,
+                                                    const decode_limits& limits,
+                                                    std::vector<std::byte>& scratch) {
     encode_payload(key, x, scratch);
     const auto decoded = decode<std::pair<Key, T>>(scratch, limits);
-    if (!decoded.has_value()) return std::unexpected(decoded.error().code);
+    if (!decoded.has_value()) return unexpected(decoded.error().code);
     return {};
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -14,7 +14,7 @@
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_operation.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Makes and reads the marks of one node for one view.
 class view_marks {
@@ -75,4 +75,4 @@ private:
     std::uint64_t complete_in_0_2_ = 0;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -9,7 +9,7 @@
 
 #include <coterie/core/detail/bits.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// A set of tokens that may report too many, but never too few. Complexity: constant.
 class token_filter {
@@ -33,4 +33,4 @@ private:
     std::array<std::uint64_t, size> words_{};
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -20,7 +20,7 @@
 #include <coterie/replication/item_position.hpp>
 #include <coterie/replication/reconcile_message.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Finds the items that only one of two sets has.
 ///
@@ -316,4 +316,4 @@ void difference_search<IdSize>::take_items(const view& here, const task& t,
         new_.push_back({.what = task_kind::all, .cell = theirs.cell});
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -18,7 +18,7 @@
 #include <coterie/replication/item_position.hpp>
 #include <coterie/replication/reconcile_message.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// The largest number of items that are named one by one.
 inline constexpr std::uint64_t max_listed = 128;
@@ -193,4 +193,4 @@ void range_view<IdSize>::answer(writer& w, const reconcile_record& asked,
     }
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -13,7 +13,7 @@
 #include <coterie/replication/fingerprint.hpp>
 #include <coterie/replication/item_position.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// Nodes by number. They stay where they are in memory.
 template <class Node>
@@ -225,4 +225,4 @@ struct tree_branch {
     }
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -5,7 +5,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -13,10 +12,11 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/replication/replicator_options.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 template <class F>
 class update_call : public coterie::detail::call_type<void, crdt::crdt_errc,
@@ -25,7 +25,7 @@ public:
     update_call(F change, const update_options& options, std::chrono::nanoseconds timeout)
         : change_(std::move(change)), options_(options), timeout_(timeout) {}
 
-    std::expected<std::uint64_t, error> begin(auto& replica, steady_time now, auto& out) {
+    expected<std::uint64_t, error> begin(auto& replica, steady_time now, auto& out) {
         const auto number = replica.update(change_, options_, now, out);
         if (!number.has_value()) return not_applied(call_errc::failed, number.error());
         replica.catch_up_by(saturating_add(now, timeout_ / 2));
@@ -71,4 +71,4 @@ private:
     Query query_;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

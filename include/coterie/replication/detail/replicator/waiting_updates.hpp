@@ -12,7 +12,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 class waiting_updates {
 public:
@@ -61,4 +61,4 @@ private:
     std::map<std::size_t, std::deque<update>> queues_;
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -6,11 +6,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 
 #include <coterie/core/detail/paxos.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/hash_ring.hpp>
@@ -18,7 +18,7 @@
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/ring_view_codec.hpp>
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// An optional view with a codec of its own, because a program may have specialised `codec<ring_view>`.
 struct optional_view : std::optional<ring_view> {
@@ -30,7 +30,7 @@ struct optional_view : std::optional<ring_view> {
     }
 };
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail
 
 template <>
 struct coterie::codec<coterie::replication::detail::optional_view> {
@@ -40,13 +40,13 @@ struct coterie::codec<coterie::replication::detail::optional_view> {
         w.boolean(view.has_value());
         if (view.has_value()) replication::detail::encode_view(w, *view);
     }
-    static std::expected<optional_view, decode_error> decode(reader& r) {
+    static expected<optional_view, decode_error> decode(reader& r) {
         if (!r.boolean()) return r.result(optional_view());
         return replication::detail::decode_view(r);
     }
 };
 
-namespace coterie::inline v0::replication::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 /// What an acceptor has promised and accepted for the next view.
 using ring_vote = coterie::detail::paxos_vote<optional_view>;
@@ -116,4 +116,4 @@ struct ring_record {
     return hash_of(hash_key(), text);
 }
 
-}  // namespace coterie::inline v0::replication::detail
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -16,7 +16,7 @@
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output& out)
@@ -156,4 +156,4 @@ void basic_leader_follower<M>::stream_changed(const std::string& peer, stream_st
     serve_states(now, out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -20,7 +20,7 @@
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 basic_leader_follower<M>::basic_leader_follower(leader_follower_identity identity,
@@ -206,4 +206,4 @@ leader_follower_status basic_leader_follower<M>::status() const {
     return s;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -24,7 +24,7 @@
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
@@ -142,4 +142,4 @@ void basic_leader_follower<M>::write_members(output& out) {
     epoch_token_ = last_token_;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

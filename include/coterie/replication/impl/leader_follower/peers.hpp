@@ -17,7 +17,7 @@
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: other clusters -----------------------------------------------------------------------
 
@@ -128,4 +128,4 @@ void basic_leader_follower<M>::resolve_doubts() {
         if (std::exchange(f.is_doubted, false)) f.is_admitted = true;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -14,7 +14,7 @@
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // Writes the epoch, and the entries after one.
 template <class M>
@@ -82,4 +82,4 @@ void basic_leader_follower<M>::persisted(persist_token token, steady_time /*now*
     if (done > 0) advance(out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

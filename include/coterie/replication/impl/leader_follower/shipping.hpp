@@ -20,7 +20,7 @@
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: a leader -----------------------------------------------------------------------------
 
@@ -299,4 +299,4 @@ void basic_leader_follower<M>::apply(F&& f) {
     }
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

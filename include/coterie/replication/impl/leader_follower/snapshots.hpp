@@ -23,7 +23,7 @@
 #include <coterie/replication/leader_follower_message.hpp>
 #include <coterie/replication/leader_follower_options.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: on the disk --------------------------------------------------------------------------
 
@@ -292,4 +292,4 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
     if (!leader_.empty()) answer(leader_, saved_, out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

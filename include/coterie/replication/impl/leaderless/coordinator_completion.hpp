@@ -15,7 +15,7 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_coordinator<Key, Value, Mistakes>::advance(request& q, output& out) {
@@ -150,4 +150,4 @@ void basic_coordinator<Key, Value, Mistakes>::tick(steady_time now, output& out)
     }
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

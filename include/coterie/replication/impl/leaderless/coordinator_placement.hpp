@@ -26,7 +26,7 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 basic_coordinator<Key, Value, Mistakes>::basic_coordinator(store_identity<Key> identity,
@@ -181,4 +181,4 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::take_stand_in(r
     return add_node(q, node);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

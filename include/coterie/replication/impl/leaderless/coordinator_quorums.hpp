@@ -18,7 +18,7 @@
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_coordinator<Key, Value, Mistakes>::demand(const request& q, requirement& needs,
@@ -92,4 +92,4 @@ bool basic_coordinator<Key, Value, Mistakes>::begin_votes(request& q, std::optio
     return votes->state() != quorum::verdict::impossible;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +14,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/tally.hpp>
@@ -26,28 +26,28 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Refuses what no replica could receive: the request would only time out.
 template <class Key, replicated_value Value, class Mistakes>
 template <class T>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
-                                                                                     const T& x) {
+expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::check_payload(const Key& key,
+                                                                                const T& x) {
     const auto checked = detail::read_back(key, x, limits_, scratch_);
     if (checked.has_value()) return {};
     const bool is_large = checked.error() == decode_errc::limit_exceeded ||
                           checked.error() == decode_errc::memory_exceeded;
-    return std::unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
+    return unexpected(is_large ? not_sent::too_large : not_sent::unreadable);
 }
 
 /// Opens a request and returns `begin(request)`. Users' code runs up to the last message, which copies the key, so an
 /// exception takes back the request with the messages that it has made so far.
 template <class Key, replicated_value Value, class Mistakes>
 template <class Begin>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_request(
     const Key& key, std::chrono::nanoseconds timeout, steady_time now, output& out, Begin begin) {
     request* const opened = open(key, timeout, now);
-    if (opened == nullptr) return std::unexpected(not_sent::overloaded);
+    if (opened == nullptr) return unexpected(not_sent::overloaded);
     const std::size_t sent = out.messages.size();
     const coordinator_status counted = counts_;
     const auto take_back = [&] {
@@ -120,15 +120,14 @@ void basic_coordinator<Key, Value, Mistakes>::clear(request& q) {
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(request& q,
-                                                                          not_sent why) {
+unexpected<not_sent> basic_coordinator<Key, Value, Mistakes>::refuse(request& q, not_sent why) {
     ++counts_.unavailable;
     close(q);
-    return std::unexpected(why);
+    return unexpected(why);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_read(
     request& q, const Value* seen, const read_options& options, steady_time now, output& out) {
     if (const auto fits = check_payload(q.key, nothing()); !fits.has_value())
         return refuse(q, fits.error());
@@ -172,11 +171,11 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::write(
     const Key& key, const typename Value::update& update, const write_options& options,
     steady_time now, output& out) {
     return begin_request(key, options.timeout, now, out,
-                         [&](request& q) -> std::expected<std::uint64_t, not_sent> {
+                         [&](request& q) -> expected<std::uint64_t, not_sent> {
                              const auto begun = begin_write(q, update, options, now, out);
                              if (!begun.has_value()) return refuse(q, begun.error());
                              ++counts_.writes;
@@ -189,20 +188,20 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
+expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin_write(
     request& q, const typename Value::update& update, const write_options& options, steady_time now,
     output& out) {
     q.is_read = false;
     q.is_sloppy = options.is_sloppy || options.level == quorum::consistency_level::any;
     q.is_atomic = false;
     q.repair = read_repair::none;
-    if (options.find_bad() != nullptr) return std::unexpected(not_sent::invalid_option);
+    if (options.find_bad() != nullptr) return unexpected(not_sent::invalid_option);
     if (q.is_sloppy) q.reserved = slot_set::all(2 * q.size) - slot_set::all(q.size);
     if (!demand(q, q.needs, options.w, options.pw, options.level, true))
-        return std::unexpected(not_sent::invalid_option);
+        return unexpected(not_sent::invalid_option);
     const unsigned dw = options.dw;
     if (dw > 0 && !demand(q, q.on_disk, dw, 0, options.level, true))
-        return std::unexpected(not_sent::invalid_option);
+        return unexpected(not_sent::invalid_option);
     q.answers = {.applied = options.w == 0 || dw < options.w, .durable = dw > 0};
     (void)begin_votes(q, q.votes, q.needs);
     if (dw > 0) (void)begin_votes(q, q.disks, q.on_disk);
@@ -210,13 +209,12 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
     const auto is_impossible = [](const std::optional<vote>& v) {
         return v.has_value() && v->state() == quorum::verdict::impossible;
     };
-    if (is_impossible(q.votes) || is_impossible(q.disks))
-        return std::unexpected(not_sent::unavailable);
+    if (is_impossible(q.votes) || is_impossible(q.disks)) return unexpected(not_sent::unavailable);
     plan_read(q, update, options);
     const bool must_wait = !may_stamp(q, now);
     if (must_wait || q.reads_first || detail::needs_state<Value>(update)) {
         if (const auto fits = check_payload(q.key, update); !fits.has_value())
-            return std::unexpected(fits.error());
+            return unexpected(fits.error());
         q.update = update;
     } else if (clock_->is_alone()) {
         q.update = update;  // The write may be repeated with a later timestamp: see on_refusal.
@@ -225,7 +223,7 @@ std::expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::
         q.at = phase::awaiting_clock;
         q.due = std::min(q.deadline, saturating_add(now, clock_->patience));
     } else if (const auto sent = send_write(q, update, now, out); !sent.has_value()) {
-        return std::unexpected(sent.error());
+        return unexpected(sent.error());
     }
     return q.id;
 }
@@ -328,4 +326,4 @@ void basic_coordinator<Key, Value, Mistakes>::hint_missing(request& q, bool only
         if (!only_unreachable || !is_reachable(q, slot)) hint(q, slot, out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -6,18 +6,18 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <variant>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 auto basic_coordinator<Key, Value, Mistakes>::find(std::uint64_t id) -> request* {
@@ -36,7 +36,7 @@ std::optional<unsigned> basic_coordinator<Key, Value, Mistakes>::slot_of(
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
+expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>::receive(
     const address& from, const message& m, steady_time now, output& out) {
     if (m.is_about_clocks()) {
         clock_->take(from, m.request, m.told_time(), now);
@@ -49,7 +49,7 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
         return {};
     }
     const std::optional<unsigned> slot = slot_of(*q, from);
-    if (!slot.has_value()) return std::unexpected(error::not_asked);
+    if (!slot.has_value()) return unexpected(error::not_asked);
     if (!q->asked.contains(*slot)) {
         ++counts_.late;
         return {};
@@ -75,7 +75,7 @@ std::expected<void, store_message_errc> basic_coordinator<Key, Value, Mistakes>:
     } else if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
         on_refusal(*q, *slot, no->why, out);
     } else {
-        return std::unexpected(error::not_asked);
+        return unexpected(error::not_asked);
     }
     if (q->at == phase::timing) advance_first_read(*q, now, out);
     advance(*q, out);
@@ -207,4 +207,4 @@ void basic_coordinator<Key, Value, Mistakes>::on_refusal(request& q, unsigned sl
     }
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -5,18 +5,18 @@
 // time. It reads a quorum if it must follow earlier writes. Then the coordinator or one replica applies the update.
 
 #include <algorithm>
-#include <expected>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: the clock ------------------------------------------------------------------------------
 
@@ -74,12 +74,12 @@ void basic_coordinator<Key, Value, Mistakes>::plan_read(request& q,
 
 /// Sends the first messages of a write. Errors: why it has sent nothing.
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
+expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::send_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     if (!q.reads_first && !detail::needs_state<Value>(update))
         return make_write(q, update, now, out);
     if (q.reads_first ? read_first(q, out) : ask_for_update(q, out)) return {};
-    return std::unexpected(not_sent::unavailable);
+    return unexpected(not_sent::unavailable);
 }
 
 /// Returns: false if too few replicas are in reach.
@@ -124,12 +124,12 @@ void basic_coordinator<Key, Value, Mistakes>::advance_first_read(request& q, ste
 
 /// Stamps a write and sends it. Errors: why it has sent nothing.
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
+expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     const auto time = clock_->stamp(now, q.latest);
-    if (!time.has_value()) return std::unexpected(not_sent::clock_failed);
+    if (!time.has_value()) return unexpected(not_sent::clock_failed);
     auto made = Value().apply(update, {.time = *time, .writer = writer_});
-    if (!made.has_value()) return std::unexpected(not_sent::refused);
+    if (!made.has_value()) return unexpected(not_sent::refused);
     if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);
     send_to_all(q, out);
@@ -165,4 +165,4 @@ void basic_coordinator<Key, Value, Mistakes>::send_update(request& q, unsigned s
     send(q, slot, update_request<Key, Value>{q.key, *q.update}, out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -28,7 +28,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
@@ -373,4 +373,4 @@ void basic_replica<Key, Value, Mistakes>::end(comparison& c, bool is_good, stead
     tell_ready(out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -26,7 +26,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
@@ -144,4 +144,4 @@ void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Valu
     if (view_.next() != nullptr) to_all(*view_.next());
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -24,7 +24,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity, ring_view view,
@@ -127,4 +127,4 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
     return first;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

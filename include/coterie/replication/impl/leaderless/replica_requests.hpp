@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +13,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
@@ -24,7 +24,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 template <class What>
@@ -117,8 +117,10 @@ void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) 
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
-    const address& from, const message& m, steady_time now, output& out) {
+expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(const address& from,
+                                                                                const message& m,
+                                                                                steady_time now,
+                                                                                output& out) {
     if (m.is_about_clocks()) {
         on_clock_message(from, m, now, out);
         return {};
@@ -254,4 +256,4 @@ std::optional<std::uint64_t> basic_replica<Key, Value, Mistakes>::age_of(const K
     return static_cast<std::uint64_t>((now - *time).count());
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -23,7 +23,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 // --- details: the background scan --------------------------------------------------------------------
 
@@ -205,4 +205,4 @@ scanned_page<Key, Value> basic_replica<Key, Value, Mistakes>::take_page(std::uin
     return page;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

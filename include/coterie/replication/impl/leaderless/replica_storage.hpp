@@ -7,13 +7,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
@@ -23,7 +23,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
@@ -140,8 +140,8 @@ void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc> result,
-                                                 steady_time now, output& out) {
+void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> result, steady_time now,
+                                                 output& out) {
     COTERIE_ASSERT(is_syncing_);
     if (!result.has_value()) count(result.error());
     const auto end = unsynced_.begin() + static_cast<std::ptrdiff_t>(covered_);
@@ -167,4 +167,4 @@ void basic_replica<Key, Value, Mistakes>::synced(std::expected<void, store_errc>
         next_sync_ = saturating_add(now, options_.sync_interval);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -17,7 +17,7 @@
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::probe_clocks(steady_time now, output& out) {
@@ -75,4 +75,4 @@ causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotte
     return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -16,7 +16,7 @@
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
@@ -99,4 +99,4 @@ void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     }
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

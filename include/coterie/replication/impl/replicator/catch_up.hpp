@@ -16,7 +16,7 @@
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 void replicator<State>::begin_lineage() {
@@ -102,4 +102,4 @@ void replicator<State>::raise_version(const causality::replica_id& name, shared&
     if (const auto raised = current().versions.increment(name)) delta.versions.merge(*raised);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

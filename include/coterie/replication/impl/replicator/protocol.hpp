@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,13 +14,14 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 void replicator<State>::run_on(const host_traits& host) {
@@ -34,15 +34,14 @@ void replicator<State>::run_on(const host_traits& host) {
 }
 
 template <crdt::delta_lattice State>
-std::expected<void, std::string> replicator<State>::restore(persist_token token,
-                                                            const snapshot& stored) {
+expected<void, std::string> replicator<State>::restore(persist_token token,
+                                                       const snapshot& stored) {
     if (!log_.has_value()) return {};
     return log_->read(token, stored, /*is_snapshot=*/true, mesh_.state(), recovered_);
 }
 
 template <crdt::delta_lattice State>
-std::expected<void, std::string> replicator<State>::replay(persist_token token,
-                                                           const record& stored) {
+expected<void, std::string> replicator<State>::replay(persist_token token, const record& stored) {
     if (!log_.has_value()) return {};
     return log_->read(token, stored, /*is_snapshot=*/false, mesh_.state(), recovered_);
 }
@@ -70,10 +69,9 @@ void replicator<State>::add_peer(const std::string& name) {
 }
 
 template <crdt::delta_lattice State>
-std::expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::string& from,
-                                                                        const message& m,
-                                                                        steady_time now,
-                                                                        output& out) {
+expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::string& from,
+                                                                   const message& m,
+                                                                   steady_time now, output& out) {
     commit(now, out);
     const auto taken = mesh_.receive(from, m, now, from_mesh_);
     take_changes(out);
@@ -168,4 +166,4 @@ replicator_status replicator<State>::status() const noexcept {
             .exchange = mesh_.status()};
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

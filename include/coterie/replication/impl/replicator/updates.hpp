@@ -7,13 +7,13 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <type_traits>
 #include <utility>
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/apply_change.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
@@ -21,18 +21,19 @@
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
 template <class Change>
-std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
-    Change&& change, const update_options& options, steady_time now, output& out) {
-    if (changes_on_stack_ > 0) return std::unexpected(crdt::crdt_errc::update_in_progress);
+expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(Change&& change,
+                                                                   const update_options& options,
+                                                                   steady_time now, output& out) {
+    if (changes_on_stack_ > 0) return unexpected(crdt::crdt_errc::update_in_progress);
     const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
     if (awaits_lineage && now < drafts_until_ && !draft_.has_value()) draft_ = mesh_.state();
 
     auto delta = apply(change);
-    if (!delta.has_value()) return std::unexpected(delta.error());
+    if (!delta.has_value()) return unexpected(delta.error());
 
     is_intact_ = false;
     // A client may repeat an update that this node has from another writer. The peers must then have that one.
@@ -48,7 +49,7 @@ std::expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(
 /// Changes the value, all or not at all. Returns: the delta.
 template <crdt::delta_lattice State>
 template <class Change>
-auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crdt_errc> {
+auto replicator<State>::apply(Change& change) -> expected<shared, crdt::crdt_errc> {
     static_assert(std::invocable<Change&, State&, const causality::replica_id&>,
                   "the function of an update takes the value and the replica id: [](State& value, "
                   "causality::replica_id me)");
@@ -64,12 +65,12 @@ auto replicator<State>::apply(Change& change) -> std::expected<shared, crdt::crd
     State& value = current().value;
     crdt::detail::transaction<State> work(value);
     auto changes = crdt::detail::apply_change(work, value, with_id);
-    if (!changes.has_value()) return std::unexpected(changes.error());
+    if (!changes.has_value()) return unexpected(changes.error());
     shared delta{.value = *std::move(changes)};
     if constexpr (!crdt::detail::is_flat<State>) {
         // One record that does not decode would keep this node from starting, and its peers from catching up.
         if (!try_encode(delta, coterie::detail::stored_limits()).has_value())
-            return std::unexpected(crdt::crdt_errc::unreadable_value);
+            return unexpected(crdt::crdt_errc::unreadable_value);
     }
     work.keep();
     return delta;
@@ -122,4 +123,4 @@ void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
     }
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

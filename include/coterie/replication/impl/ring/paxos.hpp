@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,13 +14,14 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/paxos.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_ring_manager.hpp>
 #include <coterie/replication/detail/ring/ring_message.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Returns the position of a node among the acceptors, if it is one.
 inline std::optional<std::size_t> ring_manager::rank_of(const std::string& node) const {
@@ -39,9 +39,9 @@ inline bool ring_manager::follows(const ring_view& next) const {
 }
 
 inline auto ring_manager::on_paxos(const std::string& from, const message& m, steady_time now,
-                                   output& out) -> std::expected<void, error> {
+                                   output& out) -> expected<void, error> {
     if (m.vote.value.has_value() ? !follows(*m.vote.value) : m.kind == kind::accept)
-        return std::unexpected(error::invalid_view);
+        return unexpected(error::invalid_view);
     highest_round_ = std::max(highest_round_, m.vote.promised.round);
     if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
     if (m.kind == kind::promise || m.kind == kind::accepted) on_response(from, m, now, out);
@@ -53,14 +53,14 @@ inline auto ring_manager::on_paxos(const std::string& from, const message& m, st
 // --- details: the proposer ---------------------------------------------------------------------------
 
 inline auto ring_manager::propose_change(const placement::hash_ring& next, steady_time now)
-    -> std::expected<void, error> {
-    if (options_.is_ring_fixed) return std::unexpected(error::ring_fixed);
-    if (durable_view_.next() != nullptr) return std::unexpected(error::change_in_progress);
+    -> expected<void, error> {
+    if (options_.is_ring_fixed) return unexpected(error::ring_fixed);
+    if (durable_view_.next() != nullptr) return unexpected(error::change_in_progress);
     if (proposal_.has_value() && proposal_->next() != nullptr) {
-        if (*proposal_->next() != next) return std::unexpected(error::change_in_progress);
+        if (*proposal_->next() != next) return unexpected(error::change_in_progress);
         if (missing_.empty() || now - missing_since_ < wait_for_new_nodes) return {};
         withdraw();
-        return std::unexpected(error::node_missing);
+        return unexpected(error::node_missing);
     }
     ring_view changing = durable_view_;
     changing.begin_change(next);
@@ -218,4 +218,4 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
     store(out);
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

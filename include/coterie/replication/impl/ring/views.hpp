@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,12 +13,13 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_ring_manager.hpp>
 #include <coterie/replication/detail/ring/ring_message.hpp>
 
-namespace coterie::inline v0::replication {
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 inline ring_manager::ring_manager(std::string name, const ring_view& first,
                                   const ring_manager_options& options)
@@ -34,8 +34,8 @@ inline ring_manager::ring_manager(std::string name, const ring_view& first,
 }
 
 inline auto ring_manager::restore(persist_token token, const snapshot& stored)
-    -> std::expected<void, error> {
-    if (!stored.view.has_value()) return std::unexpected(error::invalid_view);
+    -> expected<void, error> {
+    if (!stored.view.has_value()) return unexpected(error::invalid_view);
     last_token_ = token;
     cluster_ = stored.cluster;
     view_ = *stored.view;
@@ -88,16 +88,16 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
 }
 
 inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
-                                  output& out) -> std::expected<void, error> {
+                                  output& out) -> expected<void, error> {
     note_running(from, m.cluster == cluster_, now);
     if (m.cluster != cluster_) {
         ++counts_.other_cluster;
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);
-        return std::unexpected(error::other_cluster);
+        return unexpected(error::other_cluster);
     }
     if (from != name_ && m.number == view_.number()) has_heard_ = true;
     if (m.kind == kind::view) {
-        if (!m.vote.value.has_value()) return std::unexpected(error::invalid_view);
+        if (!m.vote.value.has_value()) return unexpected(error::invalid_view);
         if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
     } else if (m.number < view_.number()) {
         send(from, kind::view, {.value = view_}, out);
@@ -230,4 +230,4 @@ inline ring_status ring_manager::status() const {
     return s;
 }
 
-}  // namespace coterie::inline v0::replication
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
