@@ -10,7 +10,7 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/coterie/v
 project(
     coterie
     VERSION ${version}
-    DESCRIPTION "The primitives that distributed services are built from, as C++23 headers"
+    DESCRIPTION "The primitives that distributed services are built from, as C++20 headers"
     LANGUAGES CXX
 )
 
@@ -32,6 +32,14 @@ list(TRANSFORM headers PREPEND include/ OUTPUT_VARIABLE header_paths)
 target_sources(coterie INTERFACE FILE_SET HEADERS BASE_DIRS include FILES ${header_paths})
 target_compile_features(coterie INTERFACE cxx_std_23)
 
+# The same headers for C++20. Consumers of coterie::coterie may rely on its C++23, so this is a target of its own.
+add_library(coterie_cxx20 INTERFACE)
+add_library(coterie::cxx20 ALIAS coterie_cxx20)
+set_target_properties(coterie_cxx20 PROPERTIES EXPORT_NAME cxx20)
+target_include_directories(coterie_cxx20 INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
+target_compile_features(coterie_cxx20 INTERFACE cxx_std_20)
+
+include(cmake/coterie-compiled.cmake)
 include(cmake/dependencies.cmake)
 
 if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR COTERIE_BUILD_CHECKS

@@ -8,6 +8,7 @@ include(GNUInstallDirs)
 set(package_dir ${CMAKE_INSTALL_DATADIR}/cmake/coterie)
 
 install(TARGETS coterie EXPORT coterie-targets FILE_SET HEADERS COMPONENT headers)
+install(TARGETS coterie_cxx20 EXPORT coterie-targets INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(EXPORT coterie-targets NAMESPACE coterie:: DESTINATION ${package_dir} COMPONENT headers)
 
 configure_package_config_file(cmake/coterie-config.cmake.in coterie-config.cmake INSTALL_DESTINATION ${package_dir})
@@ -16,6 +17,8 @@ write_basic_package_version_file(coterie-config-version.cmake COMPATIBILITY AnyN
 install(
     FILES ${CMAKE_CURRENT_BINARY_DIR}/coterie-config.cmake
           ${CMAKE_CURRENT_BINARY_DIR}/coterie-config-version.cmake
+          cmake/compiled.cpp
+          cmake/coterie-compiled.cmake
           cmake/coterie-components.cmake
           cmake/coterie-find.cmake
     DESTINATION ${package_dir}

@@ -63,7 +63,7 @@ def macro(room):
 def rooms():
     """The rooms that are not in coterie.hpp and have a header of their name."""
     return [header.removesuffix(".hpp") for header in headers.all_headers()
-            if "/" not in header and header not in {"core.hpp", *headers.reached_from("coterie.hpp")}]
+            if "/" not in header and header not in {"compiled.hpp", "core.hpp", *headers.reached_from("coterie.hpp")}]
 
 
 def wanted_by():

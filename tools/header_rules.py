@@ -186,7 +186,7 @@ def check_umbrellas(names):
     for room in sorted(rooms - set(ROOMS)):
         yield f"{room}/ is no room that tools/header_rules.py knows"
     wanted = {f"{room}.hpp" for room in rooms - {"adapt"}}
-    found = {header for header in names if not room_of(header)} - {"coterie.hpp", "version.hpp"}
+    found = {header for header in names if not room_of(header)} - {"compiled.hpp", "coterie.hpp", "version.hpp"}
     for umbrella in sorted(wanted ^ found):
         yield f"{umbrella} {'is missing' if umbrella in wanted else 'is the header of no module'}"
     for umbrella in sorted(wanted & found):

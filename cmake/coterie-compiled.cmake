@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: BSL-1.0
+#
+# coterie::compiled and coterie::compiled_cxx20: the headers, with their heavy parts compiled once. The consumer's own
+# build makes the library, so that it has the consumer's compiler and flags, and the package needs no binary.
+# Read by the build and by the installed package.
+
+function(coterie_add_compiled name headers)
+    get_property(languages GLOBAL PROPERTY ENABLED_LANGUAGES)
+    if(TARGET coterie_${name} OR NOT "CXX" IN_LIST languages)
+        return()
+    endif()
+    add_library(coterie_${name} STATIC EXCLUDE_FROM_ALL ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/compiled.cpp)
+    add_library(coterie::${name} ALIAS coterie_${name})
+    target_link_libraries(coterie_${name} PUBLIC ${headers})
+    target_compile_definitions(coterie_${name} PUBLIC COTERIE_SEPARATE_COMPILATION)
+    # A shared library may link it too. The first flag keeps its functions inlinable all the same, and the second lets
+    # the linker drop those that a program does not use.
+    set_target_properties(coterie_${name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+    if(CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang" AND CMAKE_EXECUTABLE_FORMAT STREQUAL "ELF")
+        target_compile_options(coterie_${name} PRIVATE -fno-semantic-interposition -ffunction-sections)
+    endif()
+endfunction()
+
+coterie_add_compiled(compiled coterie::coterie)
+coterie_add_compiled(compiled_cxx20 coterie::cxx20)

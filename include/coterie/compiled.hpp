@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// The heavy parts of the library, for a program that compiles them once. Define COTERIE_SEPARATE_COMPILATION for the whole
+// program, and make this the first include of exactly one source file. The CMake target coterie::compiled does both.
+//
+// Without that macro the library is header-only, and this header adds nothing to those that it includes.
+
+#if defined(COTERIE_DETAIL_DEFINITIONS) && !COTERIE_DETAIL_DEFINITIONS
+#error "Include <coterie/compiled.hpp> before all other headers of coterie."
+#endif
+#define COTERIE_IMPLEMENTATION
+
+#include <coterie/sim/host.hpp>
