@@ -15,10 +15,9 @@ import sys
 
 import headers
 
-# Too dear for who includes a header; coterie.hpp must not reach them.
+# Streams and threads stay out of what coterie.hpp reaches, which must also compile where there are none.
 BARRED = {
-    "condition_variable", "format", "fstream", "functional", "future", "immintrin.h", "iostream",
-    "istream", "memory", "mutex", "ostream", "print", "random", "ranges", "regex", "shared_mutex",
+    "condition_variable", "fstream", "future", "iostream", "istream", "mutex", "ostream", "print", "shared_mutex",
     "sstream", "stop_token", "thread",
 }
 
@@ -207,6 +206,13 @@ def check_texts(names):
             yield f"{header} does not reach core/text.hpp, so that to_string() is missing where its types are printed"
 
 
+def check_compiled(names: set[str]) -> list[str]:
+    """The headers whose definitions a program with separate compilation would lack."""
+    return [f"compiled.hpp does not include {header}, which has definitions for it"
+            for header in sorted(names - headers.reached_from("compiled.hpp"))
+            if "\n#if COTERIE_DETAIL_DEFINITIONS" in (headers.LIBRARY / header).read_text()]
+
+
 def check_architecture():
     """Yields the modules for which the table of docs/architecture.md differs from ROOMS."""
     page = (headers.ROOT / "docs" / "architecture.md").read_text()
@@ -238,6 +244,7 @@ def main():
     problems = [f"{header} {problem}" for header in names for problem in check_header(header, apart, forwarders)]
     problems += check_umbrellas(set(names))
     problems += check_texts(set(names))
+    problems += check_compiled(set(names))
     problems += check_architecture()
     problems += check_version()
     for problem in problems:

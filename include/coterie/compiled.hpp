@@ -9,6 +9,10 @@
 #if defined(COTERIE_DETAIL_DEFINITIONS) && !COTERIE_DETAIL_DEFINITIONS
 #error "Include <coterie/compiled.hpp> before all other headers of coterie."
 #endif
-#define COTERIE_IMPLEMENTATION
+#define COTERIE_DETAIL_COMPILED_UNIT
 
+#include <coterie/consensus/raft.hpp>
+#include <coterie/coordination/client.hpp>
+#include <coterie/coordination/replicated_server.hpp>
 #include <coterie/sim/host.hpp>
+#include <coterie/sim/nemesis.hpp>

@@ -12,13 +12,11 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
-#include <coterie/consensus/detail/command_check.hpp>
-#include <coterie/consensus/detail/record_positions.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
@@ -59,7 +57,7 @@ concept replicable = encodable<C> && std::copyable<C> && std::default_initializa
 /// Complexity: a call takes time linear in the members and in the entries that it moves. Memory: the entries since the
 /// last snapshot, and what the limits of raft_options allow, whatever peers send. Thread safety: none.
 template <replicable Command, class Event = raft_event, class Mistakes = no_mistakes>
-class basic_raft {
+class basic_raft : detail::raft_state {
 public:
     using address = std::string;
     using message = raft_message<Command>;
@@ -76,7 +74,8 @@ public:
     using hosted_calls = raft_calls<Front>;
 
     /// Requires: names, rules and limits as raft_identity and raft_options say.
-    explicit basic_raft(raft_identity identity, raft_options options = {});
+    explicit basic_raft(raft_identity identity, raft_options options = {})
+        : raft_state(std::move(identity), options) {}
 
     /// Returns what this node does now: follower, candidate or leader.
     [[nodiscard]] raft_role role() const noexcept { return role_; }
@@ -97,7 +96,8 @@ public:
     /// Returns the entries that this node keeps.
     [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
     /// Returns the term of an entry, or of the entry before the first one; 0 if it is not known.
-    [[nodiscard, gnu::always_inline]] std::uint64_t term_of(std::uint64_t index) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_of(
+        std::uint64_t index) const noexcept {
         if (index - log_.first() < log_.size()) return log_.term_at(index);
         return index + 1 == log_.first() ? base_term_ : 0;
     }
@@ -107,7 +107,9 @@ public:
     /// has founded draws one once all of its members run a later version.
     [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
     /// Returns counters and state for an operator.
-    [[nodiscard]] raft_status status() const;
+    [[nodiscard]] raft_status status() const {
+        return raft_state::status(log_.first(), last_index());
+    }
 
     // Commands.
 
@@ -210,12 +212,15 @@ public:
     [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
 
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
-    void run_on(const host_traits& host);
+    void run_on(const host_traits& host) { raft_state::run_on(host); }
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
-    void restore(persist_token token, const snapshot& s);
+    void restore(persist_token token, const snapshot& s) {
+        raft_state::restore(token, s);
+        log_.begin_at(s.index + 1);
+    }
     void replay(persist_token token, const record& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
@@ -234,68 +239,19 @@ public:
 private:
     friend detail::disk_state;
     friend detail::snapshot_check;
-    using nanoseconds = std::chrono::nanoseconds;
     using transfer_failure = detail::transfer_failure;
 
-    static constexpr std::size_t nobody = ~std::size_t{0};
-    // The members are sent before the state.
-    static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
-    static constexpr std::size_t most_writes = 1'024;
     // A protocol that is built on this one checks its commands once, and not each time that it sends them.
     static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
-
-    /// A record on its way to the disk, and the last entry that is durable with it.
-    struct write {
-        persist_token token;
-        std::uint64_t last;
-    };
-    /// A round of heartbeats that shows whether this node still leads.
-    struct round {
-        std::uint64_t number = 0;  // 0: none is under way
-        steady_time began;
-        quorum::node_set answered;
-        std::uint64_t commit = 0;  // when it began; 0 before the first commit of the term
-        nanoseconds promise{};     // The shortest promise of those who have answered.
-    };
-    /// A read that waits. At the leader for a round, then for the entry to be applied; at a follower for its leader.
-    struct waiting_read {
-        std::uint64_t number = 0;
-        std::string from;         // empty: this node
-        std::uint64_t round = 0;  // 0: none has begun since it came
-        std::uint64_t index = 0;  // what has to be applied
-        bool is_confirmed = false;
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
-        steady_time ends_at{};
-    };
-    /// A state that this node sends, with its members before it.
-    struct leaving_state {
-        std::uint64_t index = 0;  // 0: there is none
-        std::uint64_t log_term = 0;
-        std::uint64_t sum = 0;
-        std::vector<std::byte> bytes;
-    };
-    /// A state that comes in parts.
-    struct arriving_snapshot {
-        std::uint64_t index = 0;
-        std::uint64_t log_term = 0;
-        std::uint64_t size = 0;
-        std::uint64_t sum = 0;
-        std::vector<std::byte> bytes;
-        std::size_t state_at = 0;  // where the application's part begins
-        configuration members;
-        bool is_ready = false;
-        bool is_installed = false;  // read from this node's disk
-    };
 
     // Inlining is set by hand on the path of a commit. Its functions are so short that calls would take a large part of
     // their time, and at -O2 g++ inlines few of them.
 
     // Calls.
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
-    [[nodiscard, gnu::always_inline]] std::uint64_t last_term() const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t last_term() const noexcept {
         return log_.empty() ? base_term_ : log_.term_at(last_index());
     }
-    [[nodiscard, gnu::always_inline]] inline std::size_t find(std::string_view name) const noexcept;
     [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
         return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
     }
@@ -306,10 +262,11 @@ private:
     [[nodiscard]] static bool is_introduction(const message& m) noexcept {
         return m.kind == raft_kind::heartbeat_answer && m.term == 0;
     }
-    [[gnu::always_inline]] inline void check_invariants() const noexcept;
-    [[nodiscard, gnu::always_inline]] inline std::size_t established_peer(
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void check_invariants() const noexcept;
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t established_peer(
         const std::string& from, const message& m) const noexcept;
-    [[nodiscard, gnu::always_inline]] inline bool follows(const std::string& node) const noexcept;
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool follows(
+        const std::string& node) const noexcept;
     [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
                                                steady_time now, output& out);
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
@@ -332,8 +289,9 @@ private:
         return send_inline(to, kind, out, after);
     }
     // `send` for the three messages that each commit takes.
-    [[gnu::always_inline]] inline message& send_inline(const std::string& to, raft_kind kind,
-                                                       output& out, persist_token after = 0);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline message& send_inline(const std::string& to,
+                                                                 raft_kind kind, output& out,
+                                                                 persist_token after = 0);
     void tell(raft_event e, output& out, persist_token after = 0) {
         // A protocol that is built on this one looks by itself.
         if constexpr (requires { Event::looks_by_itself; })
@@ -363,18 +321,18 @@ private:
     // The cluster.
     void save_identity(steady_time now, output& out);
     void draw_cluster_id(steady_time now, output& out);
-    [[nodiscard, gnu::always_inline]] inline bool may_draw_cluster_id(
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool may_draw_cluster_id(
         std::uint64_t shared_index) const noexcept;
     [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
     void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
     void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
-    [[gnu::always_inline]] inline bool has_reverted(const std::string& leader, const message& m,
-                                                    output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_reverted(const std::string& leader,
+                                                              const message& m, output& out);
     void introduce(const std::string& to, steady_time now, output& out);
 
     // The disk.
-    [[gnu::always_inline]] inline void add_write();
-    [[gnu::always_inline]] inline record& begin_record(output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void add_write();
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline record& begin_record(output& out);
     void save_ballot(output& out);
     void save_entries(std::uint64_t begin, output& out);
     void cut(std::uint64_t next) noexcept;
@@ -385,15 +343,10 @@ private:
 
     // Roles.
     void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
-    [[gnu::always_inline]] inline void hear_leader(const std::string& from, steady_time now,
-                                                   output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void hear_leader(const std::string& from,
+                                                             steady_time now, output& out);
     [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
     void set_leader(const std::string& leader, output& out);
-    void wait_for_leader(steady_time now);
-    [[nodiscard]] bool has_promised(const std::string& candidate, steady_time now) const noexcept;
-    [[nodiscard]] nanoseconds own_promise() const noexcept {
-        return options_.leases ? options_.election_timeout : nanoseconds(0);
-    }
 
     // Elections.
     [[nodiscard]] bool may_campaign() const noexcept;
@@ -406,52 +359,58 @@ private:
     void count_vote(std::size_t peer, bool yes, steady_time now, output& out);
     void judge_election(steady_time now, output& out);
     void lead(steady_time now, output& out);
-    void begin_progress(std::size_t peer, steady_time now);
+    void begin_progress(std::size_t peer, steady_time now) {
+        raft_state::begin_progress(peer, log_.next(), now);
+    }
     bool hand_over_to(std::size_t peer, output& out);
 
     // Replication.
-    [[gnu::always_inline]] inline result<std::size_t> check_commands(
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::size_t> check_commands(
         std::span<const Command> commands);
-    [[gnu::always_inline]] inline result<std::uint64_t> append_commands(
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::uint64_t> append_commands(
         std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
-    [[gnu::always_inline]] inline std::uint64_t append_own(Push&& push, steady_time now,
-                                                           output& out);
-    [[nodiscard, gnu::always_inline]] inline result<void> check_entries(const message& m) const;
-    [[gnu::always_inline]] inline result<void> take_append(const std::string& from,
-                                                           const message& m, steady_time now,
-                                                           output& out);
-    [[gnu::always_inline]] inline result<void> take_append_answer(std::size_t peer,
-                                                                  const message& m, steady_time now,
-                                                                  output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t append_own(Push&& push, steady_time now,
+                                                                     output& out);
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> check_entries(
+        const message& m) const;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append(const std::string& from,
+                                                                     const message& m,
+                                                                     steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append_answer(std::size_t peer,
+                                                                            const message& m,
+                                                                            steady_time now,
+                                                                            output& out);
     [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
                                         output& out);
     bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
     bool extend_append(peer_progress& p, message& m, std::uint64_t end);
-    [[nodiscard, gnu::always_inline]] inline message* unsent_append(const peer_progress& p,
-                                                                    output& out) const noexcept;
-    [[gnu::always_inline]] inline void answer_append(const std::string& to, std::uint64_t index,
-                                                     output& out);
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline message* unsent_append(
+        const peer_progress& p, output& out) const noexcept;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void answer_append(const std::string& to,
+                                                               std::uint64_t index, output& out);
     void send_appends(steady_time now, output& out);
-    [[gnu::always_inline]] void send_all(std::size_t peer, steady_time now, output& out) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void send_all(std::size_t peer, steady_time now, output& out) {
         if (peer == self_) return;
         while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
         }
     }
-    [[gnu::always_inline]] inline void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void acknowledge(std::size_t peer,
+                                                             std::uint64_t index) noexcept;
     bool try_commit(steady_time now, output& out);
-    [[gnu::always_inline]] inline void set_commit(std::uint64_t index, output& out);
-    [[gnu::always_inline]] inline void tell_commit(std::size_t peer, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void set_commit(std::uint64_t index, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void tell_commit(std::size_t peer, output& out);
     template <class F>
-    [[gnu::always_inline]] inline void apply_before(std::uint64_t end, steady_time now, output& out,
-                                                    F& f);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void apply_before(std::uint64_t end, steady_time now,
+                                                              output& out, F& f);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     // Heartbeats and reads.
     void send_heartbeats(steady_time now, output& out);
-    [[gnu::always_inline]] inline void take_heartbeat(const std::string& from, const message& m,
-                                                      steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void take_heartbeat(const std::string& from,
+                                                                const message& m, steady_time now,
+                                                                output& out);
     [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
                                             std::uint64_t shared, steady_time now, output& out);
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
@@ -463,23 +422,16 @@ private:
     result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
     void ask_leader(steady_time now, output& out);
     result<void> take_read_answer(const message& m, steady_time now, output& out);
-    // Such a read only waits for the application, so it cannot fail any more.
-    [[nodiscard]] bool is_certain(const waiting_read& r) const noexcept {
-        return r.is_confirmed && r.index <= commit_;
-    }
-    [[nodiscard]] nanoseconds shortened(nanoseconds by_my_clock) const noexcept;
-    [[nodiscard]] bool has_lease(steady_time now) const noexcept;
     [[nodiscard]] std::uint64_t clock_value(steady_time now) const noexcept {
         return clock_base_ + static_cast<std::uint64_t>((now - started_at_).count());
     }
 
     // Hibernation.
     [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
-    [[nodiscard]] bool may_hibernate(steady_time now) const noexcept;
     void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
     void end_hibernation(steady_time now, output& out);
     void wake_voters(output& out);
-    [[gnu::always_inline]] void wake(steady_time now, output& out) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void wake(steady_time now, output& out) {
         active_at_ = std::max(active_at_, now);
         offered_in_ = 0;  // Agreements in flight are from before this request.
         if (is_hibernating_) end_hibernation(now, out);
@@ -487,23 +439,23 @@ private:
 
     // Members.
     [[nodiscard]] const configuration& counted_members() const noexcept;
-    void use_members(steady_time now);
+    void use_members(steady_time now) {
+        raft_state::use_members(counted_members(), last_index(), now);
+    }
     void lead_members(steady_time now, output& out);
-    [[nodiscard, gnu::always_inline]] inline const configuration* members_from(
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
         std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
-    [[nodiscard]] configuration members_with_disks() const;
-    result<void> check_change() const;
-    [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
-    [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
     [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
     [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
 
     // Snapshots.
-    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const;
+    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const {
+        return raft_state::snapshot_of_applied(std::move(state), term_of(applied_));
+    }
     void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
     [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all) const;
     [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
@@ -513,7 +465,6 @@ private:
     [[gnu::noinline]] void end_snapshot(std::size_t peer);
     void continue_snapshot(std::size_t peer, steady_time now, output& out);
     void expire_snapshots(steady_time now, output& out);
-    void release_state() noexcept;
     void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);
     void decline_snapshot(transfer_failure why, steady_time now, output& out);
     void send_parts(std::size_t peer, steady_time now, output& out);
@@ -524,102 +475,7 @@ private:
     result<void> take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
                                       output& out);
 
-    raft_identity identity_;
-    raft_options options_;
-    rng random_;
-    std::uint64_t start_number_ = 0;
-    detail::command_check check_;
-
-    // What is on disk, or on its way there.
-    std::uint64_t disk_ = 0;
-    std::uint64_t cluster_id_ = 0;
-    nanoseconds stored_promise_{};
-    std::uint64_t term_ = 0;
-    std::string vote_;
     entry_run<Command> log_;
-    std::uint64_t base_term_ = 0;  // of the entry before the first
-    std::uint64_t commit_ = 0;
-    persist_token last_token_ = 0;
-    persist_token durable_token_ = 0;
-    persist_token ballot_token_ = 0;
-    persist_token identity_token_ = 0;
-    std::uint64_t durable_ = 0;  // the last entry that is on the disk
-    std::vector<write> writes_;
-    detail::record_positions positions_;
-
-    // Members.
-    std::uint64_t applied_ = 0;
-    configuration members_;
-    std::vector<peer_progress> peers_;         // all members, by name
-    std::vector<std::uint64_t> acknowledged_;  // what each of them has
-    quorum_config quorums_;
-    bool has_unheard_ = false;  // a voter does not count yet
-    bool has_changed_members_ = false;
-    std::size_t self_ = nobody;
-    std::uint64_t pending_change_ = 0;  // none may begin before this entry is applied
-
-    // Role.
-    raft_role role_ = raft_role::follower;
-    std::string leader_;
-    steady_time started_at_;
-    steady_time silent_since_;
-    steady_time election_at_;
-    steady_time promised_until_ = steady_time::min();  // A leader's lease may rely on it.
-    steady_time led_until_ = steady_time::min();       // The leader counts as alive until then.
-    std::uint64_t verified_ = 0;  // The log is that of this term's leader up to here.
-    // This node has acknowledged and then lost this committed entry.
-    std::uint64_t lost_until_ = 0;
-    // The leader of this term lacks entries that this node has committed.
-    std::uint64_t reverted_term_ = ~std::uint64_t{0};
-    std::uint64_t skipped_terms_ = 0;  // The next election skips so many.
-    steady_time report_stranger_at_ = steady_time::min();
-    quorum::node_set granted_;
-    quorum::node_set refused_;
-
-    // Hibernation.
-    bool is_hibernating_ = false;
-    steady_time active_at_;  // when somebody has asked for something
-    std::uint64_t offered_in_ =
-        0;  // the first round of heartbeats that offers it; 0: it is not offered
-    quorum::node_set agreed_;
-
-    // Of a leader.
-    std::uint64_t first_of_term_ = ~std::uint64_t{0};
-    steady_time heartbeat_at_;
-    steady_time quorum_at_;  // when a majority has answered last
-    std::uint64_t round_ = 0;
-    round proving_;
-    steady_time led_from_ =
-        steady_time::min();  // when the last round began that a majority has answered
-    nanoseconds lease_{};    // That majority has promised this time.
-    // A successor whose log ends here may be elected in spite of promises; 0: there is none in this term.
-    std::uint64_t handed_over_at_ = 0;
-    // A leader waits so many election timeouts for its appends to arrive.
-    unsigned stall_timeouts_ = 4;
-    std::string successor_;
-    steady_time transfer_ends_at_;
-    std::size_t waiting_bytes_ = 0;    // of entries that are not committed
-    std::size_t forwarded_bytes_ = 0;  // in the last message with proposals
-    leaving_state leaving_;
-    bool is_state_wanted_ = false;
-
-    // Reads, and how fresh this node's state is.
-    std::vector<waiting_read> reads_;
-    std::uint64_t last_read_ = 0;
-    // The request in flight to the leader ends with this read; 0: there is none.
-    std::uint64_t asked_read_ = 0;
-    steady_time asked_at_;
-    std::uint64_t clock_base_ = 0;
-    std::uint64_t fresh_clock_ = 0;
-    std::uint64_t fresh_commit_ = 0;
-    arriving_snapshot arriving_;
-    std::uint64_t rows_received_ = 0;  // bytes of a state on disk that is not installed yet
-
-    std::uint64_t elections_ = 0;
-    std::uint64_t refused_messages_ = 0;
-    std::uint64_t refused_proposals_ = 0;
-    std::uint64_t too_large_snapshots_ = 0;
-    std::uint64_t snapshots_installed_ = 0;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

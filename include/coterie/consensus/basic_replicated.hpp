@@ -358,7 +358,7 @@ private:
         if (!stopped_by_) stop_on_exception([&] { settle_running(now, out); });
     }
     void settle_running(steady_time now, output& out);
-    [[gnu::always_inline]] inline void settle_in_memory(steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 

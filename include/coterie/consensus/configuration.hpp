@@ -34,10 +34,13 @@
 
 #include <coterie/core/error.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
+
+#if COTERIE_DETAIL_DEFINITIONS
+#include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/parse.hpp>
 #include <coterie/quorum/quorum_system.hpp>
+#endif
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -221,7 +224,20 @@ namespace detail {
 
 using name_list = std::vector<std::string>;
 
-inline bool has_name(const name_list& names, std::string_view name) noexcept {
+COTERIE_DETAIL_DECL bool has_name(const name_list& names, std::string_view name) noexcept;
+
+/// The number of a member's disk; 0 if it is not known, or is being replaced.
+COTERIE_DETAIL_DECL std::uint64_t disk_number(const configuration& c,
+                                              std::string_view name) noexcept;
+
+/// Those whose disk is known.
+COTERIE_DETAIL_DECL name_list heard_among(const configuration& c, name_list names);
+
+COTERIE_DETAIL_DECL bool has_rule(const configuration& c) noexcept;
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool has_name(const name_list& names, std::string_view name) noexcept {
     return std::binary_search(names.begin(), names.end(), name);
 }
 
@@ -240,14 +256,13 @@ inline bool is_heard(const configuration& c, std::string_view name) noexcept {
     return c.disks.empty() || c.disk_of(name) != nullptr;
 }
 
-/// The number of a member's disk; 0 if it is not known, or is being replaced.
-inline std::uint64_t disk_number(const configuration& c, std::string_view name) noexcept {
+COTERIE_DETAIL_DECL std::uint64_t disk_number(const configuration& c,
+                                              std::string_view name) noexcept {
     const member_disk* const disk = c.disk_of(name);
     return disk == nullptr ? 0 : disk->number;
 }
 
-/// Those whose disk is known.
-inline name_list heard_among(const configuration& c, name_list names) {
+COTERIE_DETAIL_DECL name_list heard_among(const configuration& c, name_list names) {
     std::erase_if(names, [&c](const std::string& name) { return !is_heard(c, name); });
     return names;
 }
@@ -327,7 +342,7 @@ inline expected<flexible_quorums, configuration_errc> read_rules(const configura
     return flexible_quorums{*elections, *commits};
 }
 
-inline bool has_rule(const configuration& c) noexcept {
+COTERIE_DETAIL_DECL bool has_rule(const configuration& c) noexcept {
     return !c.election_rule.empty() || !c.commit_rule.empty();
 }
 
@@ -399,50 +414,9 @@ inline expected<configuration, configuration_errc> apply_all(
     return c;
 }
 
+#endif  // COTERIE_DETAIL_DEFINITIONS
+
 }  // namespace detail
-
-inline bool configuration::is_voter(std::string_view node) const noexcept {
-    return detail::has_name(voters, node) || detail::has_name(outgoing, node);
-}
-
-inline const member_disk* configuration::disk_of(std::string_view node) const noexcept {
-    const auto at =
-        std::lower_bound(disks.begin(), disks.end(), node,
-                         [](const member_disk& d, std::string_view name) { return d.node < name; });
-    return at != disks.end() && at->node == node ? &*at : nullptr;
-}
-
-inline bool configuration::counts(std::string_view node) const noexcept {
-    const bool counts_if_heard =
-        detail::counts_new(*this) ? is_voter(node) : detail::has_name(outgoing, node);
-    return counts_if_heard && (disks.empty() || detail::disk_number(*this, node) != 0);
-}
-
-inline bool configuration::is_learner(std::string_view node) const noexcept {
-    return detail::has_name(learners, node);
-}
-
-inline bool configuration::contains(std::string_view node) const noexcept {
-    return is_voter(node) || is_learner(node);
-}
-
-inline std::vector<std::string> configuration::members() const {
-    std::vector<std::string> all;
-    all.reserve(voters.size() + outgoing.size() + learners.size() + learners_next.size());
-    for (const auto* names : {&voters, &outgoing, &learners, &learners_next})
-        all.insert(all.end(), names->begin(), names->end());
-    std::sort(all.begin(), all.end());
-    all.erase(std::unique(all.begin(), all.end()), all.end());
-    return all;
-}
-
-inline expected<void, configuration_errc> configuration::validate() const {
-    auto valid = detail::check_members(*this);
-    if (!valid.has_value() || !detail::has_rule(*this)) return valid;
-    const auto rules = detail::read_rules(*this);
-    if (!rules.has_value()) return unexpected(rules.error());
-    return {};
-}
 
 template <class Out>
 void configuration::append_to(Out& out) const {
@@ -464,7 +438,53 @@ void configuration::append_to(Out& out) const {
     if (!commit_rule.empty()) append_names(" commits=(", {commit_rule});
 }
 
-inline expected<configuration, configuration_errc> change_one(
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool configuration::is_voter(std::string_view node) const noexcept {
+    return detail::has_name(voters, node) || detail::has_name(outgoing, node);
+}
+
+COTERIE_DETAIL_DECL const member_disk* configuration::disk_of(
+    std::string_view node) const noexcept {
+    const auto at =
+        std::lower_bound(disks.begin(), disks.end(), node,
+                         [](const member_disk& d, std::string_view name) { return d.node < name; });
+    return at != disks.end() && at->node == node ? &*at : nullptr;
+}
+
+COTERIE_DETAIL_DECL bool configuration::counts(std::string_view node) const noexcept {
+    const bool counts_if_heard =
+        detail::counts_new(*this) ? is_voter(node) : detail::has_name(outgoing, node);
+    return counts_if_heard && (disks.empty() || detail::disk_number(*this, node) != 0);
+}
+
+COTERIE_DETAIL_DECL bool configuration::is_learner(std::string_view node) const noexcept {
+    return detail::has_name(learners, node);
+}
+
+COTERIE_DETAIL_DECL bool configuration::contains(std::string_view node) const noexcept {
+    return is_voter(node) || is_learner(node);
+}
+
+COTERIE_DETAIL_DECL std::vector<std::string> configuration::members() const {
+    std::vector<std::string> all;
+    all.reserve(voters.size() + outgoing.size() + learners.size() + learners_next.size());
+    for (const auto* names : {&voters, &outgoing, &learners, &learners_next})
+        for (const std::string& name : *names) all.push_back(name);
+    std::sort(all.begin(), all.end());
+    all.erase(std::unique(all.begin(), all.end()), all.end());
+    return all;
+}
+
+COTERIE_DETAIL_DECL expected<void, configuration_errc> configuration::validate() const {
+    auto valid = detail::check_members(*this);
+    if (!valid.has_value() || !detail::has_rule(*this)) return valid;
+    const auto rules = detail::read_rules(*this);
+    if (!rules.has_value()) return unexpected(rules.error());
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> change_one(
     const configuration& from, std::span<const member_change> changes) {
     const configuration now = detail::before_unheard(from);
     if (now.is_joint()) return unexpected(configuration_errc::already_joint);
@@ -472,7 +492,8 @@ inline expected<configuration, configuration_errc> change_one(
     if (!to.has_value()) return to;
     std::vector<std::string> changed(now.voters.size() + to->voters.size());
     const auto end =
-        std::ranges::set_symmetric_difference(now.voters, to->voters, changed.begin()).out;
+        std::set_symmetric_difference(now.voters.cbegin(), now.voters.cend(), to->voters.cbegin(),
+                                      to->voters.cend(), changed.begin());
     changed.erase(end, changed.end());
     if (!changed.empty() && detail::has_rule(now))
         return unexpected(configuration_errc::bound_by_rule);
@@ -484,7 +505,7 @@ inline expected<configuration, configuration_errc> change_one(
     return detail::finish_change(*std::move(to));
 }
 
-inline expected<configuration, configuration_errc> enter_joint(
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> enter_joint(
     const configuration& from, std::span<const member_change> changes, bool auto_leave) {
     configuration to = detail::before_unheard(from);
     if (to.is_joint()) return unexpected(configuration_errc::already_joint);
@@ -495,7 +516,8 @@ inline expected<configuration, configuration_errc> enter_joint(
     return changed.has_value() ? detail::finish_change(*std::move(changed)) : changed;
 }
 
-inline expected<configuration, configuration_errc> leave_joint(const configuration& from) {
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> leave_joint(
+    const configuration& from) {
     if (!from.is_joint()) return unexpected(configuration_errc::not_joint);
     if (!detail::counts_new(from)) return unexpected(configuration_errc::unheard_voters);
     configuration to = from;
@@ -506,9 +528,8 @@ inline expected<configuration, configuration_errc> leave_joint(const configurati
     return detail::finish_change(std::move(to));
 }
 
-inline expected<configuration, configuration_errc> change(const configuration& from,
-                                                          std::span<const member_change> changes,
-                                                          change_path path) {
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> change(
+    const configuration& from, std::span<const member_change> changes, change_path path) {
     if (path == change_path::shortest) {
         auto to = change_one(from, changes);
         if (to.has_value() || to.error() != configuration_errc::several_voters) return to;
@@ -516,7 +537,8 @@ inline expected<configuration, configuration_errc> change(const configuration& f
     return enter_joint(from, changes, path != change_path::joint_until_left);
 }
 
-inline configuration add_disks(const configuration& from, std::span<const member_disk> heard) {
+COTERIE_DETAIL_DECL configuration add_disks(const configuration& from,
+                                            std::span<const member_disk> heard) {
     const bool is_first = from.disks.empty();
     configuration to = from;
     bool has_added = false;
@@ -526,9 +548,10 @@ inline configuration add_disks(const configuration& from, std::span<const member
         if (!from.is_voter(disk.node) || from.disk_of(disk.node) != nullptr) continue;
         const bool is_new = from.is_joint() && !detail::has_name(from.outgoing, disk.node);
         if (!is_new && !is_first && std::exchange(has_added, true)) continue;
-        to.disks.push_back(disk);
+        const auto is_before = [&](const member_disk& other) { return other.node < disk.node; };
+        to.disks.insert(std::partition_point(to.disks.begin(), to.disks.end(), is_before),
+                        member_disk(disk));
     }
-    std::ranges::sort(to.disks, {}, &member_disk::node);
     if (is_first && !(detail::are_heard(to, to.voters) && detail::are_heard(to, to.outgoing)))
         return from;
     if (!detail::counts_new(to))
@@ -538,6 +561,8 @@ inline configuration add_disks(const configuration& from, std::span<const member
     return to;
 }
 
+#endif  // COTERIE_DETAIL_DEFINITIONS
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
 
 /// Encodes the members in the order of their declaration. The decoder refuses what `configuration::validate` refuses.
@@ -545,35 +570,8 @@ template <>
 struct coterie::codec<coterie::consensus::configuration> {
     using configuration = consensus::configuration;
 
-    static void encode(writer& w, const configuration& c) {
-        for (const auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
-            w.varint(names->size());
-            for (const std::string& name : *names) w.string(name);
-        }
-        w.varint(c.disks.size());
-        for (const consensus::member_disk& disk : c.disks) {
-            w.string(disk.node);
-            w.fixed(disk.number);
-        }
-        w.boolean(c.auto_leave);
-        w.string(c.election_rule);
-        w.string(c.commit_rule);
-    }
-    static expected<configuration, decode_error> decode(reader& r) {
-        configuration c;
-        for (auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next})
-            for (std::size_t left = count(r); left != 0; --left)
-                names->push_back(text(r, consensus::max_name));
-        for (std::size_t left = count(r); left != 0; --left) {
-            std::string node = text(r, consensus::max_name);
-            c.disks.push_back({std::move(node), r.fixed<std::uint64_t>()});
-        }
-        c.auto_leave = r.boolean();
-        c.election_rule = text(r, consensus::max_rule);
-        c.commit_rule = text(r, consensus::max_rule);
-        if (r.ok() && !c.validate().has_value()) return r.fail(decode_errc::invalid_value);
-        return r.result(std::move(c));
-    }
+    static void encode(writer& w, const configuration& c);
+    static expected<configuration, decode_error> decode(reader& r);
 
 private:
     static std::size_t count(reader& r) {
@@ -587,3 +585,40 @@ private:
         return r.ok() && r.count_memory(read.size() + 1, 1) ? std::string(read) : std::string();
     }
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void coterie::codec<coterie::consensus::configuration>::encode(
+    writer& w, const configuration& c) {
+    for (const auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
+        w.varint(names->size());
+        for (const std::string& name : *names) w.string(name);
+    }
+    w.varint(c.disks.size());
+    for (const consensus::member_disk& disk : c.disks) {
+        w.string(disk.node);
+        w.fixed(disk.number);
+    }
+    w.boolean(c.auto_leave);
+    w.string(c.election_rule);
+    w.string(c.commit_rule);
+}
+
+COTERIE_DETAIL_DECL auto coterie::codec<coterie::consensus::configuration>::decode(reader& r)
+    -> expected<configuration, decode_error> {
+    configuration c;
+    for (auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next})
+        for (std::size_t left = count(r); left != 0; --left)
+            names->push_back(text(r, consensus::max_name));
+    for (std::size_t left = count(r); left != 0; --left) {
+        std::string node = text(r, consensus::max_name);
+        c.disks.push_back({std::move(node), r.fixed<std::uint64_t>()});
+    }
+    c.auto_leave = r.boolean();
+    c.election_rule = text(r, consensus::max_rule);
+    c.commit_rule = text(r, consensus::max_rule);
+    if (r.ok() && !c.validate().has_value()) return r.fail(decode_errc::invalid_value);
+    return r.result(std::move(c));
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS

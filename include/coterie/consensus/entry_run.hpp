@@ -50,6 +50,22 @@ namespace detail {
 template <class Command>
 concept plain_command = std::is_trivially_copyable_v<Command> && sizeof(Command) <= 64;
 
+// Marks do not depend on the type of the commands, so these are compiled once.
+COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
+COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark) {
+    marks.push_back(mark);
+}
+
+COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count) {
+    marks.erase(marks.begin(), marks.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
+
 }  // namespace detail
 
 /// Entries of a log with consecutive indexes. A regular type.
@@ -67,7 +83,8 @@ public:
 
     /// Returns the term of an entry. Requires: first() <= index < next(). Complexity: constant for the last term,
     /// logarithmic in the marks for others.
-    [[nodiscard, gnu::always_inline]] std::uint64_t term_at(std::uint64_t index) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_at(
+        std::uint64_t index) const noexcept {
         if (marks_.empty()) return term_;
         if (marks_.back().index <= index) return marks_.back().term;
         const std::size_t after = search_marks(index);
@@ -97,7 +114,8 @@ public:
     [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
 
     /// Returns the number of marks at or before an index.
-    [[nodiscard, gnu::always_inline]] std::size_t marks_until(std::uint64_t index) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t marks_until(
+        std::uint64_t index) const noexcept {
         if (marks_.empty() || marks_.back().index <= index) return marks_.size();
         return search_marks(index);
     }
@@ -107,7 +125,7 @@ public:
     }
 
     /// Empties the run. The next entry gets this index.
-    [[gnu::always_inline]] void begin_at(std::uint64_t first) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void begin_at(std::uint64_t first) noexcept {
         first_ = first;
         commands_.clear();
         if (!marks_.empty()) clear_marks();
@@ -132,12 +150,12 @@ public:
     void push_members(std::uint64_t term, configuration members) {
         entry_mark m{.index = next(), .term = term, .kind = entry_kind::members};
         m.members = std::move(members);
-        push_mark(std::move(m));
+        push_mark(m);
     }
     /// Adds the entries from `begin` to before `end` of another run.
     /// Requires: it has them; `begin` is next(), or this run is empty.
-    [[gnu::always_inline]] inline void append(const entry_run& from, std::uint64_t begin,
-                                              std::uint64_t end);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void append(const entry_run& from, std::uint64_t begin,
+                                                        std::uint64_t end);
     /// Removes all entries from this index on.
     void truncate(std::uint64_t next) noexcept;
     /// Removes all entries before this index. Requires: index <= next(). Complexity: linear in what stays.
@@ -152,7 +170,7 @@ private:
     [[gnu::noinline]] void append_marks(const entry_run& from, std::uint64_t begin,
                                         std::uint64_t end);
     [[gnu::noinline]] void begin_term(std::uint64_t term) {
-        marks_.push_back({.index = next(), .term = term});
+        detail::add_mark(marks_, {.index = next(), .term = term});
     }
     [[gnu::noinline]] void clear_marks() noexcept { marks_.clear(); }
     [[nodiscard, gnu::noinline]] std::size_t search_marks(std::uint64_t index) const noexcept {
@@ -170,15 +188,15 @@ private:
         insert_commands(commands);
     }
     [[gnu::noinline]] void insert_commands(std::span<const Command> commands) {
-        commands_.insert(commands_.end(), commands.begin(), commands.end());
+        commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
     }
 
     [[nodiscard]] std::uint64_t last_term() const noexcept {
         return marks_.empty() ? term_ : marks_.back().term;
     }
-    void push_mark(entry_mark m) {
+    void push_mark(const entry_mark& m) {
         if (empty()) term_ = m.term;
-        marks_.push_back(std::move(m));
+        detail::add_mark(marks_, m);
         commands_.emplace_back();
     }
 
@@ -211,14 +229,14 @@ void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin
     if (empty()) term_ = from.term_at(begin);
     std::size_t next = from.marks_until(begin - 1);
     if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
-        marks_.push_back({.index = begin, .term = from.term_at(begin)});
+        detail::add_mark(marks_, {.index = begin, .term = from.term_at(begin)});
     // A command that begins a term there may not begin one here.
     const entry_mark& at_begin = from.marks_[next];
     if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
         at_begin.term == last_term())
         ++next;
     for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
-        marks_.push_back(from.marks_[next]);
+        detail::add_mark(marks_, from.marks_[next]);
 }
 
 template <class Command>
@@ -238,7 +256,7 @@ void entry_run<Command>::drop_before(std::uint64_t index) {
     if (gone > 0) term_ = marks_[gone - 1].term;
     if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
         --gone;
-    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(gone));
+    detail::drop_marks(marks_, gone);
     commands_.erase(commands_.begin(),
                     commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
     first_ = index;
@@ -299,8 +317,8 @@ private:
     friend struct coterie::codec;
     static constexpr std::size_t max_head = 40;
 
-    [[gnu::always_inline]] static void encode_head(consensus::detail::write_cursor& head,
-                                                   const run& x) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void encode_head(consensus::detail::write_cursor& head,
+                                                             const run& x) noexcept {
         head.varint(x.size());
         if (x.empty()) return;
         head.varint(x.first_);
@@ -339,8 +357,8 @@ private:
     }
     // Reads all but the commands, and finishes the cursor. Requires: the run is empty.
     // Returns: the number of entries; 0 after an error.
-    [[gnu::always_inline]] static std::size_t decode_head(consensus::detail::read_cursor& in,
-                                                          run& x) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static std::size_t decode_head(
+        consensus::detail::read_cursor& in, run& x) {
         const std::size_t size = in.count(1);
         if (size == 0) {
             in.finish();
@@ -372,7 +390,8 @@ private:
             if (!is_in_order || !is_needed || what > 2 ||
                 terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
                 return void(r.fail(decode_errc::invalid_value));
-            x.marks_.push_back({.index = at += gap, .term = term += terms, .kind = kind(what)});
+            consensus::detail::add_mark(
+                x.marks_, {.index = at += gap, .term = term += terms, .kind = kind(what)});
             if (x.marks_.back().kind == kind::members) {
                 auto members = r.read<coterie::consensus::configuration>();
                 if (!members.has_value()) return;

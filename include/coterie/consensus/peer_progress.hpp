@@ -45,7 +45,7 @@ public:
         begin_ = bytes_ = 0;
     }
     /// Adds a message whose last entry is `last`.
-    [[gnu::always_inline]] void add(std::uint64_t last, std::size_t bytes) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(std::uint64_t last, std::size_t bytes) {
         if (begin_ > 0 && sent_.size() == sent_.capacity()) {
             sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
             begin_ = 0;
@@ -60,7 +60,7 @@ public:
         bytes_ += bytes;
     }
     /// Removes the messages that `last` answers: the follower has all entries up to it.
-    [[gnu::always_inline]] void answered(std::uint64_t last) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void answered(std::uint64_t last) noexcept {
         while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
         if (begin_ == sent_.size()) clear();
     }
@@ -127,8 +127,15 @@ private:
 
 /// Updates a list of followers to the members of a configuration, sorted by name. Members that stay keep their state.
 /// New members get the entries from `next` on.
-inline void update_members(std::vector<peer_progress>& peers, const configuration& members,
-                           std::uint64_t next, steady_time now) {
+COTERIE_DETAIL_DECL void update_members(std::vector<peer_progress>& peers,
+                                        const configuration& members, std::uint64_t next,
+                                        steady_time now);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void update_members(std::vector<peer_progress>& peers,
+                                        const configuration& members, std::uint64_t next,
+                                        steady_time now) {
     std::vector<peer_progress> updated;
     for (const std::string& name : members.members()) {
         const auto known = std::find_if(peers.begin(), peers.end(),
@@ -151,5 +158,7 @@ inline void update_members(std::vector<peer_progress>& peers, const configuratio
     }
     peers = std::move(updated);
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

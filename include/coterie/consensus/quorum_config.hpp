@@ -8,14 +8,13 @@
 //   const auto quorums = consensus::quorum_config::of(now, names);
 //   quorums->committed(std::array<std::uint64_t, 3>{12, 5, 9});     // 9
 //
-// The index that a majority has is the median of the voters' indexes. It is found without sorting.
+// The index that a majority has is the median of the voters' indexes. For up to 7 voters it is found without sorting.
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -23,11 +22,23 @@
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/error.hpp>
-#include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/node_set.hpp>
 
+#if COTERIE_DETAIL_DEFINITIONS
+#include <coterie/quorum/expression.hpp>
+#endif
+
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
+class expression;
+}
+
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+namespace detail {
+struct flexible_quorums;
+}
 
 /// The state of an election.
 enum class vote_result : std::uint8_t {
@@ -51,7 +62,12 @@ enum class vote_result : std::uint8_t {
 class quorum_config {
 public:
     /// Makes the quorums of an empty configuration: every vote is won, and everything is committed.
-    quorum_config() = default;
+    quorum_config() noexcept;
+    quorum_config(const quorum_config& other);
+    quorum_config(quorum_config&& other) noexcept;
+    quorum_config& operator=(const quorum_config& other);
+    quorum_config& operator=(quorum_config&& other) noexcept;
+    ~quorum_config();
 
     /// Makes the quorums of a configuration. A node's number is its place in `names`.
     ///
@@ -93,17 +109,13 @@ private:
     // The number of names if all are voters of one majority, whose median needs no copy; or else 0.
     std::size_t plain_voters_ = 0;
     std::vector<std::string> names_;
-    std::optional<detail::flexible_quorums> rules_;
+    // Behind a pointer, so that with separate compilation no user of Raft compiles quorum expressions.
+    coterie::detail::boxed<detail::flexible_quorums> rules_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
-
-/// Whether more than half of the voters are among `nodes`, or there are no voters.
-inline bool has_majority(quorum::node_set nodes, quorum::node_set voters) noexcept {
-    return voters.empty() || (nodes & voters).size() > voters.size() / 2;
-}
 
 // Two numbers in order, by value: std::min and std::max give references, of which compilers make branches.
 struct ordered {
@@ -134,6 +146,41 @@ constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c
     return median(low.more, high.less, inner, f, g);
 }
 
+#if COTERIE_DETAIL_DEFINITIONS
+
+/// Whether more than half of the voters are among `nodes`, or there are no voters.
+inline bool has_majority(quorum::node_set nodes, quorum::node_set voters) noexcept {
+    return voters.empty() || (nodes & voters).size() > voters.size() / 2;
+}
+
+/// The largest index that a quorum of the voters has: takes them in, those that have most first, until they are one.
+inline std::uint64_t rule_index(const quorum::expression& commits, quorum::node_set voters,
+                                std::span<const std::uint64_t> acknowledged) {
+    std::array<std::uint64_t, max_members> indexes;
+    std::size_t size = 0;
+    for (const unsigned node : voters) indexes[size++] = acknowledged[node];
+    std::sort(indexes.data(), indexes.data() + size);
+    // All voters have the smallest index, and together they are a quorum.
+    for (; size > 1; --size) {
+        quorum::node_set nodes;
+        for (const unsigned node : voters)
+            if (acknowledged[node] >= indexes[size - 1]) nodes.insert(node);
+        if (commits.is_quorum(nodes)) break;
+    }
+    return indexes[size - 1];
+}
+
+/// The places of some names among others. Requires: they are there.
+inline quorum::node_set places(const name_list& some, std::span<const std::string> names) {
+    quorum::node_set set;
+    for (const std::string& name : some) {
+        const auto at = std::lower_bound(names.begin(), names.end(), name);
+        COTERIE_ASSERT(at != names.end() && *at == name);
+        set.insert(static_cast<unsigned>(at - names.begin()));
+    }
+    return set;
+}
+
 /// The largest index that more than half of the voters have; the largest there is where nobody votes.
 inline std::uint64_t majority_index(quorum::node_set voters,
                                     std::span<const std::uint64_t> acknowledged) {
@@ -153,45 +200,38 @@ inline std::uint64_t majority_index(quorum::node_set voters,
         case 7: return median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
         default: break;
     }
-    const std::span<std::uint64_t> odd(x.data(), size | 1);
-    const auto middle = odd.begin() + static_cast<std::ptrdiff_t>(size / 2);
-    std::ranges::nth_element(odd, middle);
-    return *middle;
+    std::sort(x.data(), x.data() + (size | 1));
+    return x[size / 2];
 }
 
-/// The largest index that a quorum of the voters has: takes them in, those that have most first, until they are one.
-inline std::uint64_t rule_index(const quorum::expression& commits, quorum::node_set voters,
-                                std::span<const std::uint64_t> acknowledged) {
-    std::array<std::pair<std::uint64_t, unsigned>, max_members> order;
-    std::size_t size = 0;
-    for (const unsigned node : voters) order[size++] = {acknowledged[node], node};
-    std::sort(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(size),
-              [](const auto& a, const auto& b) { return b < a; });
-    quorum::node_set nodes;
-    std::size_t next = 0;
-    while (!commits.is_quorum(nodes)) nodes.insert(order[next++].second);
-    return order[next - 1].first;
-}
-
-/// The places of some names among others. Requires: they are there.
-inline quorum::node_set places(const name_list& some, std::span<const std::string> names) {
-    quorum::node_set set;
-    for (const std::string& name : some) {
-        const auto at = std::lower_bound(names.begin(), names.end(), name);
-        COTERIE_ASSERT(at != names.end() && *at == name);
-        set.insert(static_cast<unsigned>(at - names.begin()));
-    }
-    return set;
-}
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace detail
 
-inline expected<quorum_config, configuration_errc> quorum_config::of(
+inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
+    COTERIE_ASSERT(acknowledged.size() >= names_.size());
+    const std::uint64_t* const x = acknowledged.data();
+    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
+    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
+    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
+    return committed_by_any(acknowledged);
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL quorum_config::quorum_config() noexcept = default;
+COTERIE_DETAIL_DECL quorum_config::quorum_config(const quorum_config&) = default;
+COTERIE_DETAIL_DECL quorum_config::quorum_config(quorum_config&&) noexcept = default;
+COTERIE_DETAIL_DECL quorum_config& quorum_config::operator=(const quorum_config&) = default;
+COTERIE_DETAIL_DECL quorum_config& quorum_config::operator=(quorum_config&&) noexcept = default;
+COTERIE_DETAIL_DECL quorum_config::~quorum_config() = default;
+
+COTERIE_DETAIL_DECL expected<quorum_config, configuration_errc> quorum_config::of(
     const configuration& c, std::span<const std::string> names) {
     const auto valid = detail::check_members(c);
     if (!valid.has_value()) return unexpected(valid.error());
     quorum_config made;
-    made.names_.assign(names.begin(), names.end());
+    for (const std::string& name : names) made.names_.push_back(name);
     if (detail::counts_new(c))
         made.incoming_ = detail::places(detail::heard_among(c, c.voters), names);
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
@@ -204,38 +244,32 @@ inline expected<quorum_config, configuration_errc> quorum_config::of(
     }
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return unexpected(rules.error());
-    made.rules_ = {rules->elections.over(made.names_), rules->commits.over(made.names_)};
+    made.rules_ = coterie::detail::boxed<detail::flexible_quorums>(
+        std::in_place, detail::flexible_quorums{rules->elections.over(made.names_),
+                                                rules->commits.over(made.names_)});
     return made;
 }
 
-inline bool quorum_config::is_election_quorum(quorum::node_set nodes) const {
+COTERIE_DETAIL_DECL bool quorum_config::is_election_quorum(quorum::node_set nodes) const {
     nodes = nodes - absent_;
     if (rules_.has_value()) return rules_->elections.is_quorum(nodes);
     return detail::has_majority(nodes, incoming_) && detail::has_majority(nodes, outgoing_);
 }
 
-inline bool quorum_config::is_commit_quorum(quorum::node_set acknowledged) const {
+COTERIE_DETAIL_DECL bool quorum_config::is_commit_quorum(quorum::node_set acknowledged) const {
     acknowledged = acknowledged - absent_;
     if (rules_.has_value()) return rules_->commits.is_quorum(acknowledged);
     return detail::has_majority(acknowledged, incoming_) &&
            detail::has_majority(acknowledged, outgoing_);
 }
 
-inline vote_result quorum_config::votes(quorum::node_set granted, quorum::node_set refused) const {
+COTERIE_DETAIL_DECL vote_result quorum_config::votes(quorum::node_set granted,
+                                                     quorum::node_set refused) const {
     if (is_election_quorum(granted)) return vote_result::won;
     return is_election_quorum(voters() - refused) ? vote_result::pending : vote_result::lost;
 }
 
-inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
-    COTERIE_ASSERT(acknowledged.size() >= names_.size());
-    const std::uint64_t* const x = acknowledged.data();
-    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
-    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
-    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
-    return committed_by_any(acknowledged);
-}
-
-inline std::uint64_t quorum_config::committed_by_any(
+COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed_by_any(
     std::span<const std::uint64_t> acknowledged) const {
     std::array<std::uint64_t, max_members> present;
     if (!absent_.empty()) {
@@ -249,7 +283,7 @@ inline std::uint64_t quorum_config::committed_by_any(
     return std::min(index, detail::majority_index(outgoing_, acknowledged));
 }
 
-inline quorum::expression quorum_config::majorities() const {
+COTERIE_DETAIL_DECL quorum::expression quorum_config::majorities() const {
     COTERIE_ASSERT(!voters().empty());
     const auto majority = [this](quorum::node_set nodes) {
         std::vector<std::string> names;
@@ -260,12 +294,14 @@ inline quorum::expression quorum_config::majorities() const {
     return (majority(incoming_) * majority(outgoing_)).over(names_);
 }
 
-inline quorum::expression quorum_config::elections() const {
+COTERIE_DETAIL_DECL quorum::expression quorum_config::elections() const {
     return rules_.has_value() ? rules_->elections : majorities();
 }
 
-inline quorum::expression quorum_config::commits() const {
+COTERIE_DETAIL_DECL quorum::expression quorum_config::commits() const {
     return rules_.has_value() ? rules_->commits : majorities();
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

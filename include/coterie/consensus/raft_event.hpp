@@ -187,40 +187,46 @@ struct raft_status {
     std::uint64_t snapshot_size = 0;
 
     /// Appends name=value for each field, and the lag of each follower. The bytes of snapshots appear during a transfer.
-    void append_to(std::string& out) const {
-        append_field(out, "role", std::string_view(describe(role)));
-        append_field(out, "term", term);
-        append_field(out, "leader", leader);
-        append_field(out, "committed", committed);
-        append_field(out, "applied", applied);
-        append_field(out, "first", first);
-        append_field(out, "last", last);
-        append_field(out, "durable", durable);
-        append_field(out, "members", members);
-        if (role == raft_role::leader) {
-            append_field(out, "has_quorum", has_quorum);
-            append_field(out, "has_lease", has_lease);
-            append_field(out, "uncommitted_bytes", uncommitted_bytes);
-            std::string lags;
-            for (const follower_status& f : followers)
-                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
-            append_field(out, "lag", lags);
-            std::string sent;
-            for (const follower_status& f : followers)
-                if (f.snapshot_received != 0)
-                    sent += (sent.empty() ? "" : " ") + f.node + ':' +
-                            std::to_string(f.snapshot_received);
-            if (!sent.empty()) append_field(out, "snapshot_sent", sent);
-        }
-        append_field(out, "elections", elections);
-        append_field(out, "refused_messages", refused_messages);
-        append_field(out, "refused_proposals", refused_proposals);
-        append_field(out, "too_large_snapshots", too_large_snapshots);
-        append_field(out, "snapshots_installed", snapshots_installed);
-        append_field(out, "cluster_id", cluster_id);
-        append_field(out, "is_hibernating", is_hibernating);
-        if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
-    }
+    void append_to(std::string& out) const;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
+    append_field(out, "role", std::string_view(describe(role)));
+    append_field(out, "term", term);
+    append_field(out, "leader", leader);
+    append_field(out, "committed", committed);
+    append_field(out, "applied", applied);
+    append_field(out, "first", first);
+    append_field(out, "last", last);
+    append_field(out, "durable", durable);
+    append_field(out, "members", members);
+    if (role == raft_role::leader) {
+        append_field(out, "has_quorum", has_quorum);
+        append_field(out, "has_lease", has_lease);
+        append_field(out, "uncommitted_bytes", uncommitted_bytes);
+        std::string lags;
+        for (const follower_status& f : followers)
+            lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
+        append_field(out, "lag", lags);
+        std::string sent;
+        for (const follower_status& f : followers)
+            if (f.snapshot_received != 0)
+                sent +=
+                    (sent.empty() ? "" : " ") + f.node + ':' + std::to_string(f.snapshot_received);
+        if (!sent.empty()) append_field(out, "snapshot_sent", sent);
+    }
+    append_field(out, "elections", elections);
+    append_field(out, "refused_messages", refused_messages);
+    append_field(out, "refused_proposals", refused_proposals);
+    append_field(out, "too_large_snapshots", too_large_snapshots);
+    append_field(out, "snapshots_installed", snapshots_installed);
+    append_field(out, "cluster_id", cluster_id);
+    append_field(out, "is_hibernating", is_hibernating);
+    if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -108,7 +108,7 @@ struct raft_message {
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
     /// Clears all fields but cluster, cluster_id, disk and term. Keeps the memory of the entries.
-    [[gnu::always_inline]] void clear() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
         promise = {};
@@ -119,9 +119,11 @@ struct raft_message {
     /// Appends "append 3 after 17 in term 2".
     void append_to(std::string& out) const {
         out += describe(kind);
-        if (kind == raft_kind::append) out += ' ' + std::to_string(entries.size());
-        if (kind == raft_kind::append) out += " after " + std::to_string(index);
-        out += " in term " + std::to_string(term);
+        if (kind == raft_kind::append) {
+            out.append(" ").append(std::to_string(entries.size()));
+            out.append(" after ").append(std::to_string(index));
+        }
+        out.append(" in term ").append(std::to_string(term));
     }
 };
 
@@ -165,14 +167,14 @@ inline constexpr unsigned version_2_kind = 0x80;
 inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
 
 template <class Reader>
-[[gnu::always_inline]] inline std::chrono::nanoseconds read_promise(Reader& r) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::chrono::nanoseconds read_promise(Reader& r) {
     const std::uint64_t count = r.varint();
     if (count > max_index) (void)r.fail(decode_errc::out_of_range);
     return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
 }
 
 template <class Reader>
-[[gnu::always_inline]] inline std::uint64_t read_cluster_id(Reader& r) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t read_cluster_id(Reader& r) {
     const auto id = r.template fixed<std::uint64_t>();
     if (id == 0) (void)r.fail(decode_errc::invalid_value);
     return id;
@@ -277,7 +279,7 @@ private:
     }
     [[gnu::noinline]] static void decode_part(reader& r, message& m) {
         const auto part = r.bytes();
-        if (r.count_memory(part.size(), 1)) m.part.assign(part.begin(), part.end());
+        if (r.count_memory(part.size(), 1)) writer(m.part).raw(part);
     }
     static bool has_promise(const message& m) noexcept {
         return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
@@ -381,7 +383,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
             (void)r.fail(decode_errc::out_of_range);
         x.members = r.value<coterie::consensus::configuration>();
         const auto state = r.bytes();
-        if (r.count_memory(state.size(), 1)) x.state.assign(state.begin(), state.end());
+        if (r.count_memory(state.size(), 1)) writer(x.state).raw(state);
         return r.result(std::move(x));
     }
 };

@@ -29,7 +29,7 @@ struct raft_output {
         return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
     }
     /// Empties the output.
-    [[gnu::always_inline]] void clear() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
         if (!records.empty()) {
             for (auto& r : records) limit(r.record.entries);
             records.clear();
@@ -44,7 +44,7 @@ struct raft_output {
 
 private:
     // What a peer has made large once does not stay.
-    [[gnu::always_inline]] static void limit(entry_run<Command>& run) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void limit(entry_run<Command>& run) noexcept {
         constexpr std::size_t most = std::size_t{256} << 10;
         if (run.memory() > most) release(run);
     }

@@ -25,8 +25,9 @@ public:
         return *this;
     }
     reused_list& operator=(reused_list&& other) noexcept {
-        all_ = std::exchange(other.all_, {});
-        end_ = std::exchange(other.end_, nullptr);
+        reused_list taken(std::move(other));
+        all_.swap(taken.all_);
+        std::swap(end_, taken.end_);
         return *this;
     }
     ~reused_list() = default;
@@ -48,7 +49,7 @@ public:
     [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
 
     /// Adds an element and returns it. It may hold the value of an earlier element, which the caller must replace.
-    [[nodiscard, gnu::always_inline]] T& add() {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] T& add() {
         if (end_ == all_.data() + all_.size()) grow();
         return *end_++;
     }
@@ -62,7 +63,9 @@ private:
     static constexpr std::ptrdiff_t most_kept = 64;
 
     [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
-    [[gnu::noinline]] void shrink() noexcept { all_.erase(all_.begin() + most_kept, all_.end()); }
+    [[gnu::noinline]] void shrink() noexcept {
+        while (std::ssize(all_) > most_kept) all_.pop_back();
+    }
 
     std::vector<T> all_;
     T* end_ = nullptr;  // The elements of `all_` from here on are spare.

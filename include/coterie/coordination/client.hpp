@@ -221,6 +221,7 @@ private:
     template <class Use>
     entries::iterator with(entries::iterator at, steady_time now, output& out, Use&& use);
     entries::iterator advance(entries::iterator at, steady_time now, output& out);
+    entries::iterator reschedule(entries::iterator at);
     void advance_due(steady_time now, output& out);
     void settle(steady_time now, output& out);
     void take(session_result& r, steady_time now, output& out);
@@ -237,27 +238,58 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline std::uint64_t client::begin(task t, steady_time now, output& out) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+/// Has a task do something. Returns: the next task.
+template <class Use>
+auto client::with(entries::iterator at, steady_time now, output& out, Use&& use)
+    -> entries::iterator {
+    const detail::task_context c{session_, at->first, now, out.events, at->second.question, wall_};
+    std::visit([&](auto& t) { use(t, c); }, at->second.what);
+    return reschedule(at);
+}
+
+/// Notes when a task is due next, or removes it if it is done. Returns: the next task.
+COTERIE_DETAIL_DECL auto client::reschedule(entries::iterator at) -> entries::iterator {
+    entry& e = at->second;
+    bool is_done = false;
+    steady_time due = steady_time::max();
+    std::visit(
+        [&](const auto& t) {
+            is_done = t.is_done();
+            if (!is_done) due = t.next_deadline().value_or(due);
+        },
+        e.what);
+    if (due != e.due) {
+        if (e.due != steady_time::max()) due_.erase({e.due, at->first});
+        if (due != steady_time::max()) due_.emplace(due, at->first);
+        e.due = due;
+    }
+    return is_done ? tasks_.erase(at) : std::next(at);
+}
+
+COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output& out) {
     const std::uint64_t number = next_++;
     advance(tasks_.emplace(number, entry{.what = std::move(t)}).first, now, out);
     settle(now, out);
     return number;
 }
 
-inline std::uint64_t client::lock_all(std::vector<std::string> names, lock_options options,
-                                      steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::lock_all(std::vector<std::string> names,
+                                                   lock_options options, steady_time now,
+                                                   output& out) {
     if (names.empty() || !std::ranges::all_of(names, is_lock_name))
         return answer({.what = event::failed, .error = store_errc::invalid}, out);
     const detail::wait_limit limit(options.wait, session_.options(), now);
     return begin(detail::lock_task(std::move(names), std::move(options.value), limit), now, out);
 }
 
-inline std::uint64_t client::watch(key_range keys, std::uint64_t after, steady_time now,
-                                   output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::watch(key_range keys, std::uint64_t after,
+                                                steady_time now, output& out) {
     return begin(detail::watch_task(std::move(keys), after), now, out);
 }
 
-inline std::uint64_t client::read(key_range keys, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::read(key_range keys, steady_time now, output& out) {
     const std::uint64_t number = next_;
     const std::uint64_t question =
         session_.ask(number, {.what = request_kind::list, .keys = std::move(keys)}, now);
@@ -265,19 +297,19 @@ inline std::uint64_t client::read(key_range keys, steady_time now, output& out) 
     return begin(single_request{.until = until, .question = question}, now, out);
 }
 
-inline std::uint64_t client::commit(transaction t, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::commit(transaction t, steady_time now, output& out) {
     session_.commit(next_, std::move(t), now);
     return begin(single_request(), now, out);
 }
 
-inline std::uint64_t client::guarded(std::uint64_t lock, transaction t, steady_time now,
-                                     output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::guarded(std::uint64_t lock, transaction t,
+                                                  steady_time now, output& out) {
     if (!holds(lock, now)) return answer({.what = event::refused}, out);
     find_lock(lock)->guard(t);
     return commit(std::move(t), now, out);
 }
 
-inline void client::end(std::uint64_t number, steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::end(std::uint64_t number, steady_time now, output& out) {
     const auto at = tasks_.find(number);
     if (at == tasks_.end()) return;
     with(at, now, out, [](auto& t, const detail::task_context& c) {
@@ -286,7 +318,7 @@ inline void client::end(std::uint64_t number, steady_time now, output& out) {
     settle(now, out);
 }
 
-inline std::uint64_t client::close(steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::close(steady_time now, output& out) {
     tasks_.clear();
     due_.clear();
     lease_ = 0;
@@ -295,12 +327,12 @@ inline std::uint64_t client::close(steady_time now, output& out) {
                  out);
 }
 
-inline bool client::holds(std::uint64_t lock, steady_time now) const {
+COTERIE_DETAIL_DECL bool client::holds(std::uint64_t lock, steady_time now) const {
     const detail::lock_task* const t = find_lock(lock);
     return t != nullptr && t->is_held() && session_.own().is_held(now);
 }
 
-inline client_status client::status() const {
+COTERIE_DETAIL_DECL client_status client::status() const {
     return {.lease = session_.own().number(),
             .lost_leases = session_.lost_leases(),
             .requests = session_.sent(),
@@ -308,50 +340,28 @@ inline client_status client::status() const {
             .tasks = tasks_.size()};
 }
 
-inline auto client::receive(const std::string& /*from*/, const message& m, steady_time now,
-                            output& out) -> expected<void, error> {
+COTERIE_DETAIL_DECL auto client::receive(const std::string& /*from*/, const message& m,
+                                         steady_time now, output& out) -> expected<void, error> {
     if (!m.is_answer) return unexpected(client_errc::not_an_answer);
     session_.receive(m, now);
     settle(now, out);
     return {};
 }
 
-inline std::optional<steady_time> client::next_deadline() const {
+COTERIE_DETAIL_DECL std::optional<steady_time> client::next_deadline() const {
     const std::optional<steady_time> next = session_.next_deadline();
     if (due_.empty() || (next && *next <= due_.begin()->first)) return next;
     return due_.begin()->first;
 }
 
-/// Has a task do something, and notes when it is due next. Returns: the next task.
-template <class Use>
-auto client::with(entries::iterator at, steady_time now, output& out, Use&& use)
-    -> entries::iterator {
-    const std::uint64_t number = at->first;
-    entry& e = at->second;
-    const detail::task_context c{session_, number, now, out.events, e.question, wall_};
-    return std::visit(
-        [&](auto& t) {
-            use(t, c);
-            const steady_time due =
-                t.is_done() ? steady_time::max() : t.next_deadline().value_or(steady_time::max());
-            if (due != e.due) {
-                if (e.due != steady_time::max()) due_.erase({e.due, number});
-                if (due != steady_time::max()) due_.emplace(due, number);
-                e.due = due;
-            }
-            return t.is_done() ? tasks_.erase(at) : std::next(at);
-        },
-        e.what);
-}
-
 /// Tells a task of the time and of the lease.
-inline auto client::advance(entries::iterator at, steady_time now, output& out)
+COTERIE_DETAIL_DECL auto client::advance(entries::iterator at, steady_time now, output& out)
     -> entries::iterator {
     return with(at, now, out, [](auto& t, const detail::task_context& c) { t.advance(c); });
 }
 
 /// Each one once, though it may be due again.
-inline void client::advance_due(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::advance_due(steady_time now, output& out) {
     if (due_.empty() || due_.begin()->first > now) return;
     std::vector<std::uint64_t> numbers;
     for (const auto& [when, number] : due_) {
@@ -363,7 +373,7 @@ inline void client::advance_due(steady_time now, output& out) {
 }
 
 /// Does what follows from the last call, until nothing does.
-inline void client::settle(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::settle(steady_time now, output& out) {
     session_.tick(now);
     do {
         for (session_result& r : std::exchange(session_.results(), {})) take(r, now, out);
@@ -376,7 +386,7 @@ inline void client::settle(steady_time now, output& out) {
     session_.messages().clear();
 }
 
-inline void client::take(session_result& r, steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::take(session_result& r, steady_time now, output& out) {
     const auto tell = [&r](auto& t, const detail::task_context& c) {
         if constexpr (requires { t.take(r, c); }) t.take(r, c);
     };
@@ -394,7 +404,7 @@ inline void client::take(session_result& r, steady_time now, output& out) {
         });
 }
 
-inline void client::tell_result(entries::iterator at, session_result& r, output& out) {
+COTERIE_DETAIL_DECL void client::tell_result(entries::iterator at, session_result& r, output& out) {
     if (at->second.due != steady_time::max()) due_.erase({at->second.due, at->first});
     client_event e{.what = event::failed,
                    .number = r.owner,
@@ -411,5 +421,7 @@ inline void client::tell_result(entries::iterator at, session_result& r, output&
     tasks_.erase(at);
     out.events.push_back({std::move(e)});
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -198,13 +198,22 @@ void keyspace::for_each_limit(keyspace_limits& l, Use&& visit) {
     }
 }
 
-inline request keyspace::set_limits(keyspace_limits limits) {
+template <class Use>
+void keyspace::for_each(const key_range& keys, Use&& use) const {
+    for (auto at = entries_.lower_bound(keys.key); at != entries_.end() && keys.contains(at->first);
+         ++at)
+        use(*at);
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL request keyspace::set_limits(keyspace_limits limits) {
     transaction t{.then = {coordination::put({}, std::string(limits_tag))}};
     for_each_limit(limits, [&t](std::uint64_t value) { t.when.push_back({{}, value}); });
     return {.what = request_kind::commit, .changes = std::move(t)};
 }
 
-inline reply keyspace::take_limits(const std::vector<condition>& values) {
+COTERIE_DETAIL_DECL reply keyspace::take_limits(const std::vector<condition>& values) {
     keyspace_limits limits;
     std::size_t count = 0;
     for_each_limit(limits, [&](std::uint64_t& value) {
@@ -217,7 +226,7 @@ inline reply keyspace::take_limits(const std::vector<condition>& values) {
     return answer_with(store_errc::none);
 }
 
-inline reply keyspace::apply(const request& q) {
+COTERIE_DETAIL_DECL reply keyspace::apply(const request& q) {
     if (sets_limits(q)) return take_limits(q.changes.when);
     switch (q.what) {
         case request_kind::grant: return grant(q);
@@ -239,7 +248,7 @@ inline reply keyspace::apply(const request& q) {
     }
 }
 
-inline reply keyspace::grant(const request& q) {
+COTERIE_DETAIL_DECL reply keyspace::grant(const request& q) {
     if (q.lease == 0 || q.ttl <= q.ttl.zero()) return answer_with(store_errc::invalid);
     if (leases_.size() >= limits_.max_leases && !leases_.contains(q.lease))
         return answer_with(store_errc::too_large);
@@ -250,7 +259,7 @@ inline reply keyspace::grant(const request& q) {
     return {.revision = revision_, .lease = q.lease, .ttl = granted.ttl};
 }
 
-inline reply keyspace::end_lease(std::uint64_t number) {
+COTERIE_DETAIL_DECL reply keyspace::end_lease(std::uint64_t number) {
     const auto at = leases_.find(number);
     if (at == leases_.end()) return answer_with(store_errc::no_lease);
     const std::set<std::string> keys = std::move(at->second.keys);
@@ -260,7 +269,7 @@ inline reply keyspace::end_lease(std::uint64_t number) {
     return answer_with(store_errc::none);
 }
 
-inline store_errc keyspace::judge_room(const transaction& t) const {
+COTERIE_DETAIL_DECL store_errc keyspace::judge_room(const transaction& t) const {
     std::size_t added = 0;
     std::size_t removed = 0;
     for (const change& c : t.then) {
@@ -275,7 +284,7 @@ inline store_errc keyspace::judge_room(const transaction& t) const {
                : store_errc::none;
 }
 
-inline store_errc keyspace::judge(const transaction& t) const {
+COTERIE_DETAIL_DECL store_errc keyspace::judge(const transaction& t) const {
     if (t.when.size() > limits_.max_changes || t.then.size() > limits_.max_changes ||
         bytes_of(t) > limits_.max_request_bytes)
         return store_errc::too_large;
@@ -287,7 +296,7 @@ inline store_errc keyspace::judge(const transaction& t) const {
     return store_errc::none;
 }
 
-inline reply keyspace::commit(const transaction& t) {
+COTERIE_DETAIL_DECL reply keyspace::commit(const transaction& t) {
     if (const store_errc error = judge(t); error != store_errc::none) return answer_with(error);
     const auto modified = [this](const std::string& key) {
         const auto at = entries_.find(key);
@@ -316,7 +325,7 @@ inline reply keyspace::commit(const transaction& t) {
     return answer_with(store_errc::none);
 }
 
-inline void keyspace::put(const change& c) {
+COTERIE_DETAIL_DECL void keyspace::put(const change& c) {
     const auto [at, is_new] = entries_.try_emplace(c.key);
     entry& e = at->second;
     if (is_new)
@@ -334,7 +343,7 @@ inline void keyspace::put(const change& c) {
     remember(found(*at));
 }
 
-inline void keyspace::erase(const std::string& key) {
+COTERIE_DETAIL_DECL void keyspace::erase(const std::string& key) {
     const auto at = entries_.find(key);
     if (at == entries_.end()) return;
     if (const auto holder = leases_.find(at->second.lease); holder != leases_.end())
@@ -345,7 +354,7 @@ inline void keyspace::erase(const std::string& key) {
 }
 
 /// Whole revisions are forgotten, never a part of one.
-inline void keyspace::remember(key_value change) {
+COTERIE_DETAIL_DECL void keyspace::remember(key_value change) {
     history_bytes_ += bytes_of(change.key, change.value);
     history_.push_back(std::move(change));
     while (history_.front().modified != revision_ &&
@@ -358,14 +367,7 @@ inline void keyspace::remember(key_value change) {
     }
 }
 
-template <class Use>
-void keyspace::for_each(const key_range& keys, Use&& use) const {
-    for (auto at = entries_.lower_bound(keys.key); at != entries_.end() && keys.contains(at->first);
-         ++at)
-        use(*at);
-}
-
-inline reply keyspace::read(const request& q) const {
+COTERIE_DETAIL_DECL reply keyspace::read(const request& q) const {
     switch (q.what) {
         case request_kind::list: return list(q.keys);
         case request_kind::preceding: return preceding(q.keys.key, q.revision);
@@ -374,7 +376,7 @@ inline reply keyspace::read(const request& q) const {
     }
 }
 
-inline reply keyspace::list(const key_range& keys) const {
+COTERIE_DETAIL_DECL reply keyspace::list(const key_range& keys) const {
     std::size_t bytes = 0;
     for_each(keys, [&](const auto& e) { bytes += bytes_of(e.first, e.second.value); });
     if (bytes > limits_.max_answer_bytes) return answer_with(store_errc::too_large);
@@ -383,7 +385,8 @@ inline reply keyspace::list(const key_range& keys) const {
     return all;
 }
 
-inline reply keyspace::preceding(const std::string& key, std::uint64_t revision) const {
+COTERIE_DETAIL_DECL reply keyspace::preceding(const std::string& key,
+                                              std::uint64_t revision) const {
     // A folder may have others below it: who waits for "jobs" does not wait for "jobs/nightly".
     const std::size_t folder = key.rfind('/') + 1;
     const bool is_queue = key.substr(folder).starts_with('~');
@@ -398,18 +401,18 @@ inline reply keyspace::preceding(const std::string& key, std::uint64_t revision)
     return one;
 }
 
-inline auto keyspace::changes_after(std::uint64_t revision) const {
+COTERIE_DETAIL_DECL auto keyspace::changes_after(std::uint64_t revision) const {
     return std::partition_point(history_.begin(), history_.end(),
                                 [&](const key_value& c) { return c.modified <= revision; });
 }
 
-inline bool keyspace::has_news(const key_range& keys, std::uint64_t after) const {
+COTERIE_DETAIL_DECL bool keyspace::has_news(const key_range& keys, std::uint64_t after) const {
     return after < forgotten_ || std::any_of(
                                      changes_after(after), history_.end(),
                                      [&](const key_value& c) { return keys.contains(c.key); });
 }
 
-inline reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
+COTERIE_DETAIL_DECL reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
     if (after < forgotten_) {
         reply all = list(keys);
         all.is_whole = all.error == store_errc::none;
@@ -420,6 +423,8 @@ inline reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
                  [&](const key_value& c) { return keys.contains(c.key); });
     return news;
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination
 

@@ -62,7 +62,7 @@ class lock_task {
 public:
     lock_task(std::vector<std::string> names, std::string value, const wait_limit& limit)
         : value_(std::move(value)), limit_(limit) {
-        std::ranges::sort(names);
+        std::sort(names.begin(), names.end());
         for (std::string& name : names)
             if (places_.empty() || places_.back().name != name)
                 places_.push_back({.name = std::move(name)});
@@ -176,9 +176,11 @@ private:
     client_event why_;
 };
 
+#if COTERIE_DETAIL_DEFINITIONS
+
 /// Who has lost or has waited for long enough is told at once. Others are told when nothing of theirs is left in the
 /// queue.
-inline void lock_task::leave(client_event why, const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::leave(client_event why, const task_context& c) {
     if (is_ending()) return;
     why_ = std::move(why);
     c.drop();
@@ -198,7 +200,7 @@ inline void lock_task::leave(client_event why, const task_context& c) {
 }
 
 /// Names of places come once. So it does no harm to remove them twice.
-inline void lock_task::give_places_back(const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::give_places_back(const task_context& c) {
     constexpr std::size_t most = 100;  // A transaction of etcd takes 128 changes.
     transaction all;
     for (; !places_.empty() && all.then.size() < most; places_.pop_back())
@@ -209,7 +211,7 @@ inline void lock_task::give_places_back(const task_context& c) {
 }
 
 /// Nobody is before the place at this revision.
-inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::pass(std::uint64_t revision, const task_context& c) {
     // If nothing has changed since the place was made, it is still there.
     if (at_ + 1 == places_.size() && revision == places_[at_].created) places_[at_].seen = revision;
     if (++at_ < places_.size()) return enter(c);
@@ -218,7 +220,7 @@ inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
 }
 
 /// Nobody is before a place that was removed either. So each place is read before the lock counts as held.
-inline void lock_task::check_place(const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::check_place(const task_context& c) {
     while (at_ < places_.size() && places_[at_].seen != 0) ++at_;
     if (at_ < places_.size()) {
         step_ = step::checking;
@@ -235,7 +237,7 @@ inline void lock_task::check_place(const task_context& c) {
     c.tell(std::move(e));
 }
 
-inline void lock_task::take(const session_result& r, const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::take(const session_result& r, const task_context& c) {
     const reply& a = r.answer;
     // The lease may have ended since the answer was sent.
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
@@ -277,6 +279,8 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
         default: return;
     }
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace detail
 

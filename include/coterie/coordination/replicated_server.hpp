@@ -46,7 +46,7 @@ struct replicated_server {
 ///
 /// `on_answer(event)` is called for each answer to a `server::ask`. A node puts its `options.limits` into the log before its
 /// first change, and they then hold on all nodes. Requires: as for `consensus::replicated`. Errors: those of host::add.
-expected<replicated_server, host_error> add_replicated_server(
+COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options = {}, consensus::replicated_options log = {},
     callback<void(const server_event&)> on_answer = {});
@@ -58,6 +58,8 @@ namespace detail {
 // Commands and reads have numbers of their own. As names at the server, one kind is even and the other odd.
 [[nodiscard]] constexpr std::uint64_t name_of_command(std::uint64_t number) { return 2 * number; }
 [[nodiscard]] constexpr std::uint64_t name_of_read(std::uint64_t number) { return 2 * number + 1; }
+
+#if COTERIE_DETAIL_DEFINITIONS
 
 /// Puts the limits into the log, unless this process has done so. So no replay depends on a node's options.
 inline void log_limits(const keyspace_limits& own, std::optional<keyspace_limits>& logged,
@@ -108,9 +110,13 @@ inline void pass_back(const replicated_keys::event& e, const std::string& own, s
     }
 }
 
+#endif  // COTERIE_DETAIL_DEFINITIONS
+
 }  // namespace detail
 
-inline expected<replicated_server, host_error> add_replicated_server(
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options, consensus::replicated_options log,
     callback<void(const server_event&)> on_answer) {
@@ -138,5 +144,7 @@ inline expected<replicated_server, host_error> add_replicated_server(
     });
     return both;
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -195,7 +195,9 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline server_status server::status() const {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL server_status server::status() const {
     return {.revision = keys().revision(),
             .keys = keys().size(),
             .leases = keys().leases().size(),
@@ -203,7 +205,7 @@ inline server_status server::status() const {
             .refused = refused_};
 }
 
-inline void server::start(steady_time now, output& /*out*/) {
+COTERIE_DETAIL_DECL void server::start(steady_time now, output& /*out*/) {
     if (others_ != nullptr) return;
     // An earlier process has made fewer revisions than microseconds have passed. So tokens grow, and who has seen its
     // last revision is told that all keys are new.
@@ -213,12 +215,12 @@ inline void server::start(steady_time now, output& /*out*/) {
     look_after_leases(true, now);
 }
 
-inline std::uint64_t server::ask(request q, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t server::ask(request q, steady_time now, output& out) {
     return begin({.from = {}, .number = 0, .asked = std::move(q), .until = now}, now, out);
 }
 
-inline auto server::receive(const std::string& from, const message& m, steady_time now, output& out)
-    -> expected<void, error> {
+COTERIE_DETAIL_DECL auto server::receive(const std::string& from, const message& m, steady_time now,
+                                         output& out) -> expected<void, error> {
     if (m.is_answer || m.asked.what == request_kind::expire || from.empty()) {
         ++refused_;
         return unexpected(server_errc::not_a_request);
@@ -227,7 +229,7 @@ inline auto server::receive(const std::string& from, const message& m, steady_ti
     return {};
 }
 
-inline std::uint64_t server::begin(waiting_request w, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t server::begin(waiting_request w, steady_time now, output& out) {
     const std::uint64_t number = next_++;
     const request_kind what = w.asked.what;
     const bool is_poll = what == request_kind::poll;
@@ -260,7 +262,7 @@ inline std::uint64_t server::begin(waiting_request w, steady_time now, output& o
     return number;
 }
 
-inline std::optional<std::uint64_t> server::take_name(std::uint64_t name) {
+COTERIE_DETAIL_DECL std::optional<std::uint64_t> server::take_name(std::uint64_t name) {
     const auto at = names_.find(name);
     if (at == names_.end()) return std::nullopt;
     const std::uint64_t number = at->second;
@@ -268,7 +270,7 @@ inline std::optional<std::uint64_t> server::take_name(std::uint64_t name) {
     return number;
 }
 
-inline void server::confirmed(std::uint64_t name, bool is_readable, output& out) {
+COTERIE_DETAIL_DECL void server::confirmed(std::uint64_t name, bool is_readable, output& out) {
     const auto number = take_name(name);
     const auto at = waiting_.find(number.value_or(0));
     if (at == waiting_.end()) return;
@@ -277,7 +279,7 @@ inline void server::confirmed(std::uint64_t name, bool is_readable, output& out)
            out);
 }
 
-inline void server::finish(std::uint64_t number, reply answer, output& out) {
+COTERIE_DETAIL_DECL void server::finish(std::uint64_t number, reply answer, output& out) {
     const auto at = waiting_.find(number);
     if (at == waiting_.end()) return;
     const waiting_request w = std::move(at->second);
@@ -301,7 +303,7 @@ inline void server::finish(std::uint64_t number, reply answer, output& out) {
     }
 }
 
-inline void server::changed(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void server::changed(steady_time now, output& out) {
     polls_until_ = steady_time::max();
     for (auto at = waiting_.begin(); at != waiting_.end();) {
         auto& [number, w] = *at++;  // finishing it erases it
@@ -316,7 +318,7 @@ inline void server::changed(steady_time now, output& out) {
     }
 }
 
-inline void server::look_after_leases(bool does, steady_time now) {
+COTERIE_DETAIL_DECL void server::look_after_leases(bool does, steady_time now) {
     if (does && !looks_after_leases_) ends_.clear();
     looks_after_leases_ = does;
     check_at_ = does ? now : steady_time::max();
@@ -324,7 +326,7 @@ inline void server::look_after_leases(bool does, steady_time now) {
 
 /// A lease has ended when this node has not seen it renewed for its whole time. The node may see that late, never
 /// early.
-inline void server::check_leases(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void server::check_leases(steady_time now, output& out) {
     const auto& leases = keys().leases();
     std::erase_if(ends_, [&](const auto& end) { return !leases.contains(end.first); });
     std::vector<request> ended;
@@ -340,16 +342,18 @@ inline void server::check_leases(steady_time now, output& out) {
     for (request& q : ended) ask(std::move(q), now, out);
 }
 
-inline void server::tick(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void server::tick(steady_time now, output& out) {
     if (now >= polls_until_) changed(now, out);
     if (now < check_at_) return;
     check_leases(now, out);
     check_at_ = saturating_add(now, options_.lease_check);
 }
 
-inline std::optional<steady_time> server::next_deadline() const {
+COTERIE_DETAIL_DECL std::optional<steady_time> server::next_deadline() const {
     const steady_time next = check_at_ < polls_until_ ? check_at_ : polls_until_;
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -102,9 +102,7 @@ public:
     /// Forgets a request.
     void drop(std::uint64_t question) { calls_.erase(question); }
     /// Forgets a transaction that was not sent. Returns: whether there was one.
-    bool take_back(std::uint64_t owner) {
-        return std::erase_if(queue_, [&](const queued& q) { return q.owner == owner; }) > 0;
-    }
+    bool take_back(std::uint64_t owner);
     /// Forgets everything and ends the lease, with all keys that it has. The result is that of `revoke`.
     void close(std::uint64_t owner, steady_time now);
 
@@ -238,7 +236,13 @@ private:
 
 // --- details: requests -----------------------------------------------------------------------------
 
-inline void session::send(std::uint64_t question, call& c, steady_time now) {
+// --- details: the lease ----------------------------------------------------------------------------
+
+// --- details: transactions -------------------------------------------------------------------------
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void session::send(std::uint64_t question, call& c, steady_time now) {
     const request_kind what = c.asked.what;
     // A copy that comes late would bring a lease back that has ended, and its marks would begin anew.
     constexpr std::uint64_t most = std::uint64_t{1} << 62;  // etcd has signed numbers
@@ -265,7 +269,7 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
                          .via = channel::stream});
 }
 
-inline std::uint64_t session::begin(call c, steady_time now) {
+COTERIE_DETAIL_DECL std::uint64_t session::begin(call c, steady_time now) {
     if (salt_ == 0) {
         // Two processes with equal random numbers would share a lease, and each would believe that it holds its locks.
         salt_ =
@@ -279,7 +283,7 @@ inline std::uint64_t session::begin(call c, steady_time now) {
 }
 
 /// The next server gets the next try, and all polls that wait at this one.
-inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
+COTERIE_DETAIL_DECL void session::retry_later(call& c, bool may_be_done, steady_time now) {
     c.is_sent = false;
     c.may_be_done |= may_be_done;
     // Many that are due within a short time are looked for once.
@@ -303,7 +307,7 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
     expect(now);
 }
 
-inline std::uint64_t session::ask(std::uint64_t owner, request q, steady_time now) {
+COTERIE_DETAIL_DECL std::uint64_t session::ask(std::uint64_t owner, request q, steady_time now) {
     store_message m{.number = ~std::uint64_t{0}, .asked = std::move(q)};
     const bool fits = detail::can_travel(m, host_);
     if (fits && waiting() < options_.max_waiting)
@@ -313,12 +317,12 @@ inline std::uint64_t session::ask(std::uint64_t owner, request q, steady_time no
     return next_question_++;
 }
 
-inline void session::give_back(std::uint64_t owner, transaction t, steady_time now) {
+COTERIE_DETAIL_DECL void session::give_back(std::uint64_t owner, transaction t, steady_time now) {
     begin({.asked = {.what = request_kind::commit, .changes = std::move(t)}, .owner = owner}, now);
 }
 
 /// One server with wrong settings, or one refused renewal, must not cost a lock.
-inline bool session::is_final(call& c, store_errc error) const noexcept {
+COTERIE_DETAIL_DECL bool session::is_final(call& c, store_errc error) const noexcept {
     if (c.asked.what == request_kind::renew)
         return error == store_errc::none || error == store_errc::no_lease;
     if (error != store_errc::misconfigured)
@@ -329,7 +333,7 @@ inline bool session::is_final(call& c, store_errc error) const noexcept {
 }
 
 /// The answer to an earlier message counts as well, where it says what became of the request.
-inline void session::receive(const store_message& m, steady_time now) {
+COTERIE_DETAIL_DECL void session::receive(const store_message& m, steady_time now) {
     const auto at = calls_.find(m.number / sends);
     if (!m.is_answer || at == calls_.end()) return;
     call& c = at->second;
@@ -357,12 +361,12 @@ inline void session::receive(const store_message& m, steady_time now) {
     if (!queue_.empty()) want_lease(now);
 }
 
-inline void session::lose_server(const std::string& server, steady_time now) {
+COTERIE_DETAIL_DECL void session::lose_server(const std::string& server, steady_time now) {
     for (auto& [question, c] : calls_)
         if (c.is_sent && options_.servers[c.server] == server) retry_later(c, true, now);
 }
 
-inline void session::retry_due(steady_time now) {
+COTERIE_DETAIL_DECL void session::retry_due(steady_time now) {
     check_at_ = steady_time::max();
     bool is_stuck = false;
     for (auto at = calls_.begin(); at != calls_.end();) {
@@ -392,7 +396,7 @@ inline void session::retry_due(steady_time now) {
     if (is_stuck) abandon_lease(now);
 }
 
-inline void session::tick(steady_time now) {
+COTERIE_DETAIL_DECL void session::tick(steady_time now) {
     if (lease_.number() != 0 && !lease_.is_held(now)) lose_lease();
     if (lease_.number() != 0 && now >= lease_.renew_at() && !is_renewing_) {
         is_renewing_ = true;
@@ -411,7 +415,7 @@ inline void session::tick(steady_time now) {
     if (!queue_.empty()) want_lease(now);
 }
 
-inline std::optional<steady_time> session::next_deadline() const {
+COTERIE_DETAIL_DECL std::optional<steady_time> session::next_deadline() const {
     steady_time next = check_at_;
     const auto at = [&next](steady_time t) { next = std::min(next, t); };
     if (!queue_.empty()) at(queue_.front().until);
@@ -422,9 +426,7 @@ inline std::optional<steady_time> session::next_deadline() const {
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-// --- details: the lease ----------------------------------------------------------------------------
-
-inline void session::want_lease(steady_time now) {
+COTERIE_DETAIL_DECL void session::want_lease(steady_time now) {
     if (lease_.number() != 0 || std::exchange(is_asking_, true)) return;
     begin({.asked = {.what = request_kind::grant,
                      .ttl = options_.lease.ttl,
@@ -432,7 +434,7 @@ inline void session::want_lease(steady_time now) {
           now);
 }
 
-inline void session::finish_grant(const call& c, reply answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::finish_grant(const call& c, reply answer, steady_time now) {
     is_asking_ = false;
     if (answer.error == store_errc::none && is_too_short(answer.ttl)) {
         revoke(answer.lease, now);
@@ -457,7 +459,8 @@ inline void session::finish_grant(const call& c, reply answer, steady_time now) 
 
 /// A backup may have this lease with places that were given back since, and lack those of others. So the lease must
 /// end if the store has gone back. Only a list is certain not to come from a replica that is behind.
-inline void session::check_revision(const call& c, const reply& answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& answer,
+                                                 steady_time now) {
     if (c.asked.what == request_kind::poll || answer.error != store_errc::none) return;
     highest_ = std::max(highest_, answer.revision);
     newest_ = std::max(newest_, answer.revision);
@@ -472,7 +475,7 @@ inline void session::check_revision(const call& c, const reply& answer, steady_t
 }
 
 /// What was sent may have been done. Nothing can tell any longer: the marks are gone.
-inline void session::lose_lease() {
+COTERIE_DETAIL_DECL void session::lose_lease() {
     ++lost_leases_;
     lease_.end();
     is_renewing_ = false;
@@ -490,7 +493,7 @@ inline void session::lose_lease() {
     next_lane_ = 0;
 }
 
-inline void session::revoke(std::uint64_t number, steady_time when) {
+COTERIE_DETAIL_DECL void session::revoke(std::uint64_t number, steady_time when) {
     expect(when);
     calls_.emplace(next_question_++, call{.asked = {.what = request_kind::revoke, .lease = number},
                                           .retry_at = when,
@@ -498,14 +501,14 @@ inline void session::revoke(std::uint64_t number, steady_time when) {
 }
 
 /// Ends it, since nothing else tells any more what became of a transaction. Holders get their time to stop.
-inline void session::abandon_lease(steady_time now) {
+COTERIE_DETAIL_DECL void session::abandon_lease(steady_time now) {
     const std::uint64_t number = lease_.number();
     if (number == 0) return;
     lose_lease();
     revoke(number, saturating_add(now, options_.lease.stop_time));
 }
 
-inline void session::close(std::uint64_t owner, steady_time now) {
+COTERIE_DETAIL_DECL void session::close(std::uint64_t owner, steady_time now) {
     const std::uint64_t number = lease_.number();
     lease_.end();
     is_asking_ = is_renewing_ = false;
@@ -516,9 +519,7 @@ inline void session::close(std::uint64_t owner, steady_time now) {
     begin({.asked = {.what = request_kind::revoke, .lease = number}, .owner = owner}, now);
 }
 
-// --- details: transactions -------------------------------------------------------------------------
-
-inline void session::commit(std::uint64_t owner, transaction t, steady_time now) {
+COTERIE_DETAIL_DECL void session::commit(std::uint64_t owner, transaction t, steady_time now) {
     if (waiting() >= options_.max_waiting) return report_commit(owner, store_errc::unavailable);
     store_message m{.asked = {.what = request_kind::commit, .changes = std::move(t)}};
     // The message will also have its number, and the condition and the change of a mark.
@@ -529,7 +530,7 @@ inline void session::commit(std::uint64_t owner, transaction t, steady_time now)
     send_queued(now);
 }
 
-inline void session::send_queued(steady_time now) {
+COTERIE_DETAIL_DECL void session::send_queued(steady_time now) {
     if (!lease_.is_held(now)) return;
     for (std::size_t i = 0; !queue_.empty() && i < options_.max_transactions;) {
         if (i == lanes_.size()) lanes_.emplace_back().name = next_lane_++;
@@ -554,8 +555,8 @@ inline void session::send_queued(steady_time now) {
 }
 
 /// The mark's condition and its change are the last ones.
-inline void session::send_marked(std::size_t i, std::uint64_t owner, transaction t,
-                                 steady_time now) {
+COTERIE_DETAIL_DECL void session::send_marked(std::size_t i, std::uint64_t owner, transaction t,
+                                              steady_time now) {
     lane& l = lanes_[i];
     l.is_busy = true;
     ++l.count;
@@ -571,7 +572,8 @@ inline void session::send_marked(std::size_t i, std::uint64_t owner, transaction
 }
 
 /// Returns: false if the transaction puts keys with the lease, which a late copy would leave behind.
-inline bool session::send_unmarked(std::uint64_t owner, transaction t, steady_time now) {
+COTERIE_DETAIL_DECL bool session::send_unmarked(std::uint64_t owner, transaction t,
+                                                steady_time now) {
     if (has_leases(t)) return false;
     const steady_time until = saturating_add(now, options_.timeout);
     expect(until);
@@ -585,7 +587,7 @@ inline bool session::send_unmarked(std::uint64_t owner, transaction t, steady_ti
 
 /// What a refusal says of the mark. The first copy may have been carried out, and then this is the answer that it had.
 /// Returns: whether the mark is as this client left it.
-inline bool session::read_mark(reply& answer, lane& l) {
+COTERIE_DETAIL_DECL bool session::read_mark(reply& answer, lane& l) {
     const key_value mark = answer.keys.empty() ? key_value{} : std::move(answer.keys.back());
     if (!answer.keys.empty()) answer.keys.pop_back();
     const bool is_first_done = l.refusal && mark.value == std::to_string(l.count - 1);
@@ -596,7 +598,7 @@ inline bool session::read_mark(reply& answer, lane& l) {
     return true;
 }
 
-inline void session::finish_transaction(const call& c, reply answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::finish_transaction(const call& c, reply answer, steady_time now) {
     lane& l = lanes_[c.lane];
     const bool may_be_done = c.may_be_done || l.refusal;
     if (answer.error == store_errc::no_lease) {
@@ -637,7 +639,8 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     send_queued(now);
 }
 
-inline void session::finish(std::uint64_t question, const call& c, reply answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::finish(std::uint64_t question, const call& c, reply answer,
+                                         steady_time now) {
     switch (c.asked.what) {
         case request_kind::grant: return finish_grant(c, std::move(answer), now);
         case request_kind::renew:
@@ -654,5 +657,11 @@ inline void session::finish(std::uint64_t question, const call& c, reply answer,
             if (question != check_) report(c.owner, c.asked.what, std::move(answer), question);
     }
 }
+
+COTERIE_DETAIL_DECL bool session::take_back(std::uint64_t owner) {
+    return std::erase_if(queue_, [&](const queued& q) { return q.owner == owner; }) > 0;
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination

@@ -70,35 +70,10 @@ public:
     worker_task(worker_options options, const wait_limit& limit, rng random)
         : options_(std::move(options)), limit_(limit), random_(random) {}
 
-    void advance(const task_context& c) {
-        const lease& own = c.store.own();
-        if (step_ == step::done) return;
-        if (lease_ != 0 && own.number() != lease_) return lose(c);
-        if (c.now >= wait_end()) return leave(limit_.end(own.is_held(c.now), has_rested_), c);
-        held_.advance(c);
-        if (step_ == step::outside) {
-            if (!own.is_held(c.now)) return c.store.want_lease(c.now);
-            lease_ = own.number();
-            return look(c);
-        }
-        if (c.now < next_at_) return;
-        next_at_ = steady_time::max();
-        if (step_ == step::resting) {
-            c.drop();
-            look(c);
-        } else if (step_ == step::held) {
-            extend(c);
-        }
-    }
+    void advance(const task_context& c);
     void take(const session_result& r, const task_context& c);
     /// Takes a response about the key of the holder.
-    void take_held(const session_result& r, const task_context& c) {
-        std::optional<client_event> lost = held_.take(r, c);
-        if (!lost) return;
-        finish(*std::move(lost), c);
-        c.give_back({.when = {{.key = key_of(worker_), .modified = modified_}},
-                     .then = {erase(key_of(worker_) + ".holder")}});
-    }
+    void take_held(const session_result& r, const task_context& c);
     void stop(const task_context& c);
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
@@ -233,7 +208,9 @@ private:
     client_event why_;
 };
 
-inline auto worker_task::read(const std::vector<key_value>& keys) const
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL auto worker_task::read(const std::vector<key_value>& keys) const
     -> std::map<std::uint64_t, record> {
     std::map<std::uint64_t, record> all;
     for (const key_value& k : keys) {
@@ -266,7 +243,7 @@ inline auto worker_task::read(const std::vector<key_value>& keys) const
 }
 
 /// Any one that is free, so that many who begin together do not all try the same.
-inline void worker_task::choose(const reply& all, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::choose(const reply& all, const task_context& c) {
     const std::map<std::uint64_t, record> known = read(all.keys);
     wall_ = c.wall;
     // A mark before 1970 would make no sense to its readers.
@@ -304,21 +281,22 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
     claim(n, {}, c);
 }
 
-inline void worker_task::claim(std::uint64_t worker, const record& as, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::claim(std::uint64_t worker, const record& as,
+                                            const task_context& c) {
     step_ = step::claiming;
     worker_ = worker;
-    claimed_ = as.times;
+    claimed_ = worker_times(as.times);
     latest_ = from_;
     asked_until_ = from_ + rounded_up(options_.ahead);
     const std::string key = key_of(worker);
     transaction t = reserve(asked_until_);
-    t.when = {{.key = key, .modified = as.modified}, absent(key + ".holder")};
+    t.when = std::vector<condition>{{.key = key, .modified = as.modified}, absent(key + ".holder")};
     t.then.push_back(put(key + ".holder", options_.value, own_lease));
     is_committing_ = true;
     c.commit(std::move(t));
 }
 
-inline void worker_task::extend(const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::extend(const task_context& c) {
     // The holder makes ids until it is told of the loss, so all that is reserved stays reserved.
     const auto give_up = [&](const char* reason) {
         latest_ = std::max(latest_, until_);
@@ -337,9 +315,11 @@ inline void worker_task::extend(const task_context& c) {
     c.commit(reserve(until));
 }
 
-inline void worker_task::stop(const task_context& c) { leave({.what = client_event::released}, c); }
+COTERIE_DETAIL_DECL void worker_task::stop(const task_context& c) {
+    leave({.what = client_event::released}, c);
+}
 
-inline void worker_task::leave(client_event why, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::leave(client_event why, const task_context& c) {
     if (step_ == step::done || std::exchange(is_ending_, true)) return;
     why_ = std::move(why);
     next_at_ = steady_time::max();
@@ -352,7 +332,7 @@ inline void worker_task::leave(client_event why, const task_context& c) {
 
 /// The id rests until no clock is behind those of its holder. No other record has this revision, so that it does no
 /// harm to do it twice.
-inline void worker_task::give_back(const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::give_back(const task_context& c) {
     if (modified_ == 0) return finish(why_, c);
     step_ = step::leaving;
     follow_wall(c);
@@ -361,7 +341,7 @@ inline void worker_task::give_back(const task_context& c) {
     c.give_back(std::move(t));
 }
 
-inline void worker_task::take(const session_result& r, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::take(const session_result& r, const task_context& c) {
     const reply& a = r.answer;
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
     if (r.what == request_kind::grant) {
@@ -396,6 +376,37 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
         default: return;
     }
 }
+
+COTERIE_DETAIL_DECL void worker_task::advance(const task_context& c) {
+    const lease& own = c.store.own();
+    if (step_ == step::done) return;
+    if (lease_ != 0 && own.number() != lease_) return lose(c);
+    if (c.now >= wait_end()) return leave(limit_.end(own.is_held(c.now), has_rested_), c);
+    held_.advance(c);
+    if (step_ == step::outside) {
+        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
+        lease_ = own.number();
+        return look(c);
+    }
+    if (c.now < next_at_) return;
+    next_at_ = steady_time::max();
+    if (step_ == step::resting) {
+        c.drop();
+        look(c);
+    } else if (step_ == step::held) {
+        extend(c);
+    }
+}
+
+COTERIE_DETAIL_DECL void worker_task::take_held(const session_result& r, const task_context& c) {
+    std::optional<client_event> lost = held_.take(r, c);
+    if (!lost) return;
+    finish(*std::move(lost), c);
+    c.give_back({.when = {{.key = key_of(worker_), .modified = modified_}},
+                 .then = {erase(key_of(worker_) + ".holder")}});
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace detail
 

@@ -22,6 +22,7 @@
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>  // IWYU pragma: export
@@ -54,10 +55,7 @@ public:
 
     host(const host&) = delete;
     host& operator=(const host&) = delete;
-    virtual ~host() {
-        end_protocols();
-        delete observer_;
-    }
+    virtual ~host();
 
     /// Returns the name that peers use for this node.
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
@@ -134,8 +132,7 @@ public:
     [[nodiscard]] std::string status_text() const;
 
 protected:
-    host(std::string name, std::uint64_t boot, rng random)
-        : name_(std::move(name)), boot_(boot), random_(random) {}
+    host(std::string name, std::uint64_t boot, rng random);
 
     // What a derived host calls:
 
@@ -226,12 +223,15 @@ private:
     void keep_exception();
     void rethrow_next();
     void halt_on_failure(std::string reason);
-    void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
+    void defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
     [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
-    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
+    [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
+    void adopt(detail::any_hosted* p);
+    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
+                                         const detail::type_tag& type) const;
     void store(detail::any_hosted& p);
     void write(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const expected<void, record_log_error>& result);
@@ -247,7 +247,7 @@ private:
     host_status status_;
     std::vector<detail::any_hosted*> protocols_;
     // With these two, a message or an alarm costs nearly the same however many protocols there are.
-    std::map<std::string_view, detail::any_hosted*> names_;
+    std::map<std::string, std::size_t, std::less<>> places_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
     std::vector<detail::any_hosted*> due_;
     timer_map timers_;
@@ -260,7 +260,7 @@ private:
     detail::host_observer* observer_ = nullptr;  // set by adapt::on_log
 
     // Callbacks that could not run at once. They need no timer, because they also run after `halt`.
-    std::vector<detail::call_table*> deferring_;
+    std::vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
     std::vector<callback<void()>> thrown_;    // Each of them throws an exception of users' code.

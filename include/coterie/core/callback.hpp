@@ -9,6 +9,7 @@
 
 #include <concepts>
 #include <cstddef>
+#include <cstring>
 #include <new>
 #include <type_traits>
 #include <utility>
@@ -16,6 +17,35 @@
 #include <coterie/core/assert.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
+
+namespace detail {
+
+/// Moves and destroys an object that lies in raw bytes.
+template <class F>
+struct stored_inside {
+    static void move(std::byte* to, std::byte* from) noexcept {
+        ::new (static_cast<void*>(to)) F(std::move(*std::launder(reinterpret_cast<F*>(from))));
+        destroy(from);
+    }
+    static void destroy(std::byte* at) noexcept { std::launder(reinterpret_cast<F*>(at))->~F(); }
+};
+
+/// Most lambdas capture only pointers. All of one size share these functions, which shortens the compilation.
+template <std::size_t Size>
+struct stored_bytes {
+    static void move(std::byte* to, std::byte* from) noexcept { std::memcpy(to, from, Size); }
+    static void destroy(std::byte* /*at*/) noexcept {}
+};
+template <class F>
+    requires std::is_trivially_copyable_v<F>
+struct stored_inside<F> : stored_bytes<std::is_empty_v<F> ? 0 : sizeof(F)> {};
+
+template <class F>
+void delete_stored(std::byte* at) noexcept {
+    delete *std::launder(reinterpret_cast<F**>(at));
+}
+
+}  // namespace detail
 
 /// A function to call later, such as `callback<void(int)>`.
 template <class Signature>
@@ -88,33 +118,22 @@ private:
     static constexpr bool fits = sizeof(F) <= capacity && alignof(F) <= alignof(void*) &&
                                  std::is_nothrow_move_constructible_v<F>;
 
-    template <class F>
-    static F& at(std::byte* storage) noexcept {
-        return *std::launder(reinterpret_cast<F*>(storage));
+    // `Held` is the function itself, or a pointer to it if it does not fit.
+    template <class Held, bool IsOutside>
+    static Result call(std::byte* storage, Arguments&&... arguments) {
+        Held& held = *std::launder(reinterpret_cast<Held*>(storage));
+        if constexpr (IsOutside)
+            return static_cast<Result>((*held)(std::forward<Arguments>(arguments)...));
+        else
+            return static_cast<Result>(held(std::forward<Arguments>(arguments)...));
     }
 
     template <class F>
-    static constexpr actions inside = {
-        [](std::byte* s, Arguments&&... arguments) -> Result {
-            return static_cast<Result>(at<F>(s)(std::forward<Arguments>(arguments)...));
-        },
-        [](std::byte* to, std::byte* from) noexcept {
-            ::new (static_cast<void*>(to)) F(std::move(at<F>(from)));
-            at<F>(from).~F();
-        },
-        [](std::byte* s) noexcept { at<F>(s).~F(); },
-    };
-
+    static constexpr actions inside = {call<F, false>, detail::stored_inside<F>::move,
+                                       detail::stored_inside<F>::destroy};
     template <class F>
-    static constexpr actions outside = {
-        [](std::byte* s, Arguments&&... arguments) -> Result {
-            return static_cast<Result>((*at<F*>(s))(std::forward<Arguments>(arguments)...));
-        },
-        [](std::byte* to, std::byte* from) noexcept {
-            ::new (static_cast<void*>(to)) F*(at<F*>(from));
-        },
-        [](std::byte* s) noexcept { delete at<F*>(s); },
-    };
+    static constexpr actions outside = {call<F*, true>, detail::stored_inside<F*>::move,
+                                        detail::delete_stored<F>};
 
     alignas(void*) std::byte storage_[capacity];
     const actions* actions_ = nullptr;

@@ -7,7 +7,6 @@
 // Source: Castagnoli, Bräuer and Herrmann, "Optimization of Cyclic Redundancy-Check Codes with 24 and 32 Parity Bits",
 // IEEE Transactions on Communications 41(6), 1993; RFC 3720, appendix B.4.
 
-#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -29,21 +28,27 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 
 namespace detail {
 
+/// Built-in arrays, since a compiler evaluates each subscript of a std::array as a call.
+struct crc32c_lookup {
+    std::uint32_t tables[8][256];
+};
+
 /// Table k: what a byte does to the sum from k bytes before its end.
-consteval std::array<std::array<std::uint32_t, 256>, 8> make_crc32c_tables() {
-    std::array<std::array<std::uint32_t, 256>, 8> tables{};
+consteval crc32c_lookup make_crc32c_tables() {
+    crc32c_lookup made{};
+    auto& tables = made.tables;
     for (std::uint32_t byte = 0; byte < 256; ++byte) {
         std::uint32_t sum = byte;
         for (int bit = 0; bit < 8; ++bit) sum = sum >> 1 ^ ((sum & 1) != 0 ? 0x82F63B78U : 0U);
         tables[0][byte] = sum;
     }
-    for (std::size_t k = 1; k < tables.size(); ++k) {
+    for (std::size_t k = 1; k < 8; ++k) {
         for (std::size_t byte = 0; byte < 256; ++byte) {
             const std::uint32_t before = tables[k - 1][byte];
             tables[k][byte] = before >> 8 ^ tables[0][before & 0xFF];
         }
     }
-    return tables;
+    return made;
 }
 
 inline constexpr auto crc32c_tables = make_crc32c_tables();
@@ -51,7 +56,7 @@ inline constexpr auto crc32c_tables = make_crc32c_tables();
 /// As any machine can compute it.
 constexpr std::uint32_t crc32c_portable(std::span<const std::byte> bytes,
                                         std::uint32_t before) noexcept {
-    const auto& tables = crc32c_tables;
+    const auto& tables = crc32c_tables.tables;
     std::uint32_t sum = ~before;
     while (bytes.size() >= 8) {
         const std::uint64_t word = load<std::uint64_t, std::endian::little>(bytes.data()) ^ sum;

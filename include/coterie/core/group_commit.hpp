@@ -104,11 +104,10 @@ public:
     static constexpr std::size_t most_collected = std::size_t{8} << 20;
 
     /// Takes over a log that was made by `new`.
-    explicit group_commit(any_record_log* log) noexcept
-        : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
+    explicit group_commit(any_record_log* log) noexcept;
     group_commit(const group_commit&) = delete;
     group_commit& operator=(const group_commit&) = delete;
-    ~group_commit() { delete log_; }
+    ~group_commit();
 
     /// Returns the log, to recover from. Requires: no group is being written.
     [[nodiscard]] any_record_log& log() noexcept { return *log_; }
@@ -174,14 +173,17 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline void group_commit::add(persist_token token, std::span<const std::byte> record) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void group_commit::add(persist_token token, std::span<const std::byte> record) {
     COTERIE_ASSERT(token == last_ + 1);
     last_ = waiting_.last = token;
-    waiting_.bytes.insert(waiting_.bytes.end(), record.begin(), record.end());
+    waiting_.bytes.insert(waiting_.bytes.end(), record.data(), record.data() + record.size());
     waiting_.ends.push_back(waiting_.bytes.size());
 }
 
-inline void group_commit::add_snapshot(persist_token covers, std::vector<std::byte> bytes) {
+COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
+                                                    std::vector<std::byte> bytes) {
     COTERIE_ASSERT(0 < covers && covers <= last_ + 1);
     if (covers < covered_) return;  // it took longer than a newer one
     covered_ = covers;
@@ -195,7 +197,7 @@ inline void group_commit::add_snapshot(persist_token covers, std::vector<std::by
     next_snapshot_.emplace(snapshot{covers, std::move(bytes), takes_token});
 }
 
-inline void group_commit::begin() {
+COTERIE_DETAIL_DECL void group_commit::begin() {
     COTERIE_ASSERT(can_begin());
     is_under_way_ = true;
     appended_ = collected_ = 0;
@@ -205,7 +207,7 @@ inline void group_commit::begin() {
     std::swap(waiting_, under_way_);
 }
 
-inline expected<void, record_log_error> group_commit::write_records() {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_records() {
     const std::span<const std::byte> all(under_way_.bytes);
     while (appended_ < under_way_.ends.size()) {
         if (collected_ >= most_collected) {
@@ -228,7 +230,7 @@ inline expected<void, record_log_error> group_commit::write_records() {
     return log_->write();
 }
 
-inline expected<void, record_log_error> group_commit::write_part(snapshot& s) {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     if (!s.is_begun) {
         if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
         s.is_begun = true;
@@ -244,13 +246,13 @@ inline expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     return added;
 }
 
-inline expected<void, record_log_error> group_commit::write() {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write() {
     COTERIE_ASSERT(is_under_way_);
     if (auto written = write_records(); !written.has_value()) return written;
     return snapshot_.has_value() ? write_part(*snapshot_) : expected<void, error>();
 }
 
-inline expected<void, record_log_error> group_commit::sync() {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::sync() {
     COTERIE_ASSERT(is_under_way_);
     if (!under_way_.ends.empty()) {
         if (auto synced = log_->sync(); !synced.has_value()) return synced;
@@ -261,7 +263,7 @@ inline expected<void, record_log_error> group_commit::sync() {
     return finished;
 }
 
-inline persist_token group_commit::finish() {
+COTERIE_DETAIL_DECL persist_token group_commit::finish() {
     COTERIE_ASSERT(is_under_way_);
     is_under_way_ = false;
     if (!under_way_.ends.empty()) durable_ = under_way_.last;
@@ -272,5 +274,12 @@ inline persist_token group_commit::finish() {
     }
     return durable_;
 }
+
+COTERIE_DETAIL_DECL group_commit::group_commit(any_record_log* log) noexcept
+    : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
+
+COTERIE_DETAIL_DECL group_commit::~group_commit() { delete log_; }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -67,9 +67,7 @@ namespace detail {
 }  // namespace detail
 
 /// Returns the host's error for an error of the log.
-[[nodiscard]] inline host_error storage_error(const record_log_error& why) {
-    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
-}
+[[nodiscard]] COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why);
 
 /// The counters of a host.
 struct host_status {
@@ -91,7 +89,13 @@ struct host_status {
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline void host_status::append_to(std::string& out) const {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why) {
+    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
+}
+
+COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
     append_field(out, "sent", sent);
     append_field(out, "received", received);
     append_field(out, "unknown_protocol", unknown_protocol);
@@ -102,5 +106,7 @@ inline void host_status::append_to(std::string& out) const {
     append_field(out, "is_disk_full", is_disk_full);
     append_field(out, "exceptions", exceptions);
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -22,7 +22,6 @@
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/detail/type_tag.hpp>
-#include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/protocol.hpp>
@@ -51,23 +50,32 @@ class any_hosted {
 public:
     any_hosted(const any_hosted&) = delete;
     any_hosted& operator=(const any_hosted&) = delete;
-    virtual ~any_hosted() { delete log_; }
+    virtual ~any_hosted();
 
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 protected:
-    any_hosted(host& on, std::string name, const type_tag* type) noexcept
-        : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+    any_hosted(host& on, std::string name, const type_tag* type) noexcept;
 
     [[nodiscard]] steady_time now() const;
     bool cancel(call_id id);
     /// Stops the host, because the current exception has left the state of this protocol unknown.
     void tear();
 
+    /// Returns the newest version that a peer reads. Who was not heard of is sent `oldest`.
+    [[nodiscard]] std::uint8_t version_of_peer(const std::string& peer, std::uint8_t oldest) const;
+    void set_version_of_peer(const std::string& peer, std::uint8_t version, std::uint8_t oldest);
+
+    /// Passes stored bytes to the protocol. Returns: why they are refused, if they are.
+    using loader = callback<std::optional<std::string>(persist_token, reader&)>;
+    [[nodiscard]] std::optional<host_error> read_log(loader restore, loader replay);
+    [[nodiscard]] std::optional<host_error> repair_log();
+
     host* host_;
     std::string name_;
     group_commit* log_ = nullptr;
     call_table calls_;
+    persist_token durable_ = 0;
     bool is_torn_ = false;
 
 private:
@@ -92,6 +100,10 @@ private:
     /// The next deadline, and the place among the protocols of the host.
     using turn = std::pair<steady_time, std::size_t>;
 
+    static constexpr std::size_t most_versions = 4096;  // nodes may come and go for years
+
+    // A narrower number would add an instantiation of std::map to each program.
+    std::map<std::string, std::size_t, std::less<>> versions_;
     turn turn_;
     const type_tag* type_;
     std::optional<record_log_error> problem_;  // why the last write has failed
@@ -166,7 +178,7 @@ private:
     hosted(host& on, std::string name, P p)
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
-    expected<void, host_error> recover();
+    std::optional<host_error> recover();
     void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
@@ -229,12 +241,8 @@ private:
     std::map<std::size_t, callback<void(const event&)>> listeners_;
     std::vector<std::byte> packet_;
     std::vector<std::byte> record_;
-    // The newest version that a peer reads. Who was not heard of is sent the oldest.
-    std::map<std::string, std::uint8_t, std::less<>> versions_;
-    static constexpr std::size_t most_versions = 4096;  // nodes may come and go for years
     // The version of a packet that only tells which ones a node speaks.
     static constexpr std::uint8_t no_message = 0;
-    persist_token durable_ = 0;
     bool is_started_ = false;
     int carrying_out_ = 0;
 };

@@ -73,7 +73,8 @@ constexpr std::string clipped(std::string_view text, std::size_t most) {
         if (width <= left) out.append(bytes);
         left = width <= left ? left - width : 0;
     });
-    return is_cut ? out + "\xE2\x80\xA6" : out;
+    if (is_cut) out.append("\xE2\x80\xA6");
+    return out;
 }
 
 /// Appends a text as content of an XML element or attribute.

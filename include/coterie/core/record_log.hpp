@@ -237,7 +237,7 @@ void record_log<Files>::collect(std::span<const std::byte> record) {
     constexpr std::size_t header_size = detail::record_frame::header_size;
     const std::size_t begin = collected_.size();
     collected_.resize(begin + header_size);
-    collected_.insert(collected_.end(), record.begin(), record.end());
+    collected_.insert(collected_.end(), record.data(), record.data() + record.size());
     detail::record_frame{.number = next_,
                          .size = static_cast<std::uint32_t>(record.size()),
                          .unsynced = static_cast<std::uint32_t>(next_ - synced_),

@@ -112,7 +112,7 @@ constexpr void writer::fixed(T value) {
 }
 
 constexpr void writer::raw(std::span<const std::byte> bytes) {
-    out_->insert(out_->end(), bytes.begin(), bytes.end());
+    out_->insert(out_->end(), bytes.data(), bytes.data() + bytes.size());
 }
 
 constexpr void writer::bytes(std::span<const std::byte> bytes) {

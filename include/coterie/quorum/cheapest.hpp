@@ -75,7 +75,7 @@ public:
             std::nth_element(candidates_.begin(),
                              candidates_.begin() + static_cast<std::ptrdiff_t>(threshold) - 1,
                              candidates_.end(), cheaper);
-        candidates_.resize(threshold);
+        while (candidates_.size() > threshold) candidates_.pop_back();
         double price = 0;
         for (const candidate& c : candidates_) price += c.price;
         return price;
@@ -89,7 +89,8 @@ public:
 private:
     // A knapsack: least_[w] is the price of a weight of w at least, from the candidates so far.
     constexpr double choose_weighted(std::uint32_t threshold) {
-        least_.assign(threshold + 1, infinite);
+        least_.resize(threshold + 1);
+        std::fill(least_.begin(), least_.end(), infinite);
         least_[0] = 0;
         taken_.assign(candidates_.size() * (threshold + 1), false);
         for (std::size_t i = 0; i < candidates_.size(); ++i) {
@@ -132,7 +133,8 @@ public:
         COTERIE_ASSERT(prices.size() == places_.size());
         prices_ = prices;
         best_ = {infinite, {}};
-        shares_.assign(prices.begin(), prices.end());
+        shares_.resize(prices.size());
+        std::copy(prices.begin(), prices.end(), shares_.begin());
         for (std::size_t node = 0; node < prices.size(); ++node)
             if (places_[node] > 1) shares_[node] /= places_[node];
         effort_ = effort;
@@ -202,7 +204,7 @@ private:
             if (at > 0) choose_at(at);  // the root was chosen last
             for (const auto& c : choice_.chosen()) wanted_[c.at] = true;
         }
-        std::ranges::sort(nodes);
+        std::sort(nodes.begin(), nodes.end());
         nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
         return nodes;
     }

@@ -290,7 +290,7 @@ constexpr expected<expression, expression_errc> expression::gate(
 constexpr std::vector<std::uint32_t> expression::take_names(std::span<const expression> members) {
     std::vector<std::string> all;
     for (const expression& member : members)
-        all.insert(all.end(), member.names_.begin(), member.names_.end());
+        for (const std::string& name : member.names_) all.push_back(name);
     const detail::name_index index(all);
     std::vector<std::uint32_t> numbers;
     for (std::uint32_t i = 0; i < all.size(); ++i) {

@@ -75,7 +75,7 @@ class disk {
 public:
     using bytes = std::vector<std::byte>;
 
-    explicit disk(rng random) noexcept : random_(random) {}
+    explicit disk(rng random) noexcept;
 
     /// Sets the behaviour of the disk from now on.
     void set_profile(const disk_profile& profile) { profile_ = profile; }
@@ -203,113 +203,7 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline bool disk::has_room(std::uint64_t more) const noexcept {
-    const std::uint64_t capacity = profile_.capacity;
-    if (capacity == disk_profile::unlimited) return true;
-    return more <= capacity && size() <= capacity - more;
-}
-
-inline const disk::content* disk::find(std::string_view file) const {
-    const auto found = names_.find(file);
-    return found == names_.end() ? nullptr : &contents_.at(found->second);
-}
-
-inline disk::file_id disk::make(std::string_view file) {
-    const file_id id = ++last_file_;
-    contents_[id].changed = time_;
-    change_names(file, id, {});
-    return id;
-}
-
-inline expected<void, file_errc> disk::append(std::string_view file,
-                                              std::span<const std::byte> data) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return unexpected(file_errc::no_space);
-    ++time_;
-    content* const found = find(file);
-    content& c = found != nullptr ? *found : contents_.at(make(file));
-    c.unsynced.push_back({time_, c.seen.size(), bytes(data.begin(), data.end()), false});
-    c.seen.insert(c.seen.end(), data.begin(), data.end());
-    c.changed = time_;
-    return {};
-}
-
-inline expected<void, file_errc> disk::replace(std::string_view file,
-                                               std::span<const std::byte> data) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return unexpected(file_errc::no_space);
-    ++time_;
-    content& c = contents_.at(make(file));
-    c.seen.assign(data.begin(), data.end());
-    c.durable = c.seen;
-    forget_nameless();
-    return {};
-}
-
-inline disk::bytes disk::read(std::string_view file) const {
-    const content* const c = find(file);
-    return c == nullptr ? bytes{} : c->seen;
-}
-
-inline expected<std::size_t, file_errc> disk::read(std::string_view file, std::uint64_t offset,
-                                                   std::span<std::byte> into) const {
-    const content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    if (offset >= c->seen.size()) return 0;
-    const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
-    const std::size_t size = std::min(from.size(), into.size());
-    std::copy_n(from.begin(), size, into.begin());
-    return size;
-}
-
-inline expected<void, file_errc> disk::truncate(std::string_view file, std::uint64_t size) {
-    if (fails()) return unexpected(file_errc::io_error);
-    content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    if (size >= c->seen.size()) return {};
-    c->unsynced.push_back({++time_, size, {}, true});
-    apply(c->seen, c->unsynced.back());
-    c->changed = time_;
-    return {};
-}
-
-inline void disk::apply(bytes& content, const write& w) {
-    const auto offset = static_cast<std::size_t>(w.offset);
-    if (w.cuts && content.size() > offset) content.resize(offset);
-    if (w.data.empty()) return;
-    if (content.size() < offset + w.data.size()) content.resize(offset + w.data.size());
-    std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
-}
-
 // --- details: names ----------------------------------------------------------------------------------
-
-inline void disk::apply(name_table& names, const renaming& r) {
-    if (!r.gone.empty()) names.erase(r.gone);
-    if (r.file != 0) names[r.name] = r.file;
-}
-
-inline void disk::change_names(std::string_view name, file_id file, std::string_view gone) {
-    renamings_.push_back({time_, std::string(name), file, std::string(gone)});
-    apply(names_, renamings_.back());
-}
-
-inline expected<void, file_errc> disk::remove(std::string_view file) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (find(file) == nullptr) return unexpected(file_errc::not_found);
-    ++time_;
-    change_names({}, 0, file);
-    return {};
-}
-
-inline expected<void, file_errc> disk::rename(std::string_view from, std::string_view to) {
-    if (fails()) return unexpected(file_errc::io_error);
-    const auto found = names_.find(from);
-    if (found == names_.end()) return unexpected(file_errc::not_found);
-    ++time_;
-    contents_.at(found->second).changed = time_;
-    change_names(to, found->second, from);
-    return {};
-}
 
 template <class Affected>
 void disk::make_names_durable(Affected affected) {
@@ -322,7 +216,121 @@ void disk::make_names_durable(Affected affected) {
     forget_nameless();
 }
 
-inline void disk::forget_nameless() {
+// --- details: syncs and crashes ----------------------------------------------------------------------
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool disk::has_room(std::uint64_t more) const noexcept {
+    const std::uint64_t capacity = profile_.capacity;
+    if (capacity == disk_profile::unlimited) return true;
+    return more <= capacity && size() <= capacity - more;
+}
+
+COTERIE_DETAIL_DECL const disk::content* disk::find(std::string_view file) const {
+    const auto found = names_.find(file);
+    return found == names_.end() ? nullptr : &contents_.at(found->second);
+}
+
+COTERIE_DETAIL_DECL disk::file_id disk::make(std::string_view file) {
+    const file_id id = ++last_file_;
+    contents_[id].changed = time_;
+    change_names(file, id, {});
+    return id;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::append(std::string_view file,
+                                                           std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
+    ++time_;
+    content* const found = find(file);
+    content& c = found != nullptr ? *found : contents_.at(make(file));
+    c.unsynced.push_back({time_, c.seen.size(), bytes(data.begin(), data.end()), false});
+    c.seen.insert(c.seen.end(), data.data(), data.data() + data.size());
+    c.changed = time_;
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::replace(std::string_view file,
+                                                            std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
+    ++time_;
+    content& c = contents_.at(make(file));
+    c.seen.assign(data.begin(), data.end());
+    c.durable = c.seen;
+    forget_nameless();
+    return {};
+}
+
+COTERIE_DETAIL_DECL disk::bytes disk::read(std::string_view file) const {
+    const content* const c = find(file);
+    return c == nullptr ? bytes{} : c->seen;
+}
+
+COTERIE_DETAIL_DECL expected<std::size_t, file_errc> disk::read(std::string_view file,
+                                                                std::uint64_t offset,
+                                                                std::span<std::byte> into) const {
+    const content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    if (offset >= c->seen.size()) return 0;
+    const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
+    const std::size_t size = std::min(from.size(), into.size());
+    std::copy_n(from.begin(), size, into.begin());
+    return size;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::truncate(std::string_view file,
+                                                             std::uint64_t size) {
+    if (fails()) return unexpected(file_errc::io_error);
+    content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    if (size >= c->seen.size()) return {};
+    c->unsynced.push_back({++time_, size, {}, true});
+    apply(c->seen, c->unsynced.back());
+    c->changed = time_;
+    return {};
+}
+
+COTERIE_DETAIL_DECL void disk::apply(bytes& content, const write& w) {
+    const auto offset = static_cast<std::size_t>(w.offset);
+    if (w.cuts && content.size() > offset) content.resize(offset);
+    if (w.data.empty()) return;
+    if (content.size() < offset + w.data.size()) content.resize(offset + w.data.size());
+    std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
+}
+
+COTERIE_DETAIL_DECL void disk::apply(name_table& names, const renaming& r) {
+    if (!r.gone.empty()) names.erase(r.gone);
+    if (r.file != 0) names[r.name] = r.file;
+}
+
+COTERIE_DETAIL_DECL void disk::change_names(std::string_view name, file_id file,
+                                            std::string_view gone) {
+    renamings_.push_back({time_, std::string(name), file, std::string(gone)});
+    apply(names_, renamings_.back());
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::remove(std::string_view file) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (find(file) == nullptr) return unexpected(file_errc::not_found);
+    ++time_;
+    change_names({}, 0, file);
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from,
+                                                           std::string_view to) {
+    if (fails()) return unexpected(file_errc::io_error);
+    const auto found = names_.find(from);
+    if (found == names_.end()) return unexpected(file_errc::not_found);
+    ++time_;
+    contents_.at(found->second).changed = time_;
+    change_names(to, found->second, from);
+    return {};
+}
+
+COTERIE_DETAIL_DECL void disk::forget_nameless() {
     // Only when most are nameless, so that it costs little.
     const std::size_t named_at_most = names_.size() + durable_names_.size() + renamings_.size();
     if (contents_.size() <= 2 * named_at_most) return;
@@ -330,13 +338,14 @@ inline void disk::forget_nameless() {
     for (const auto& [name, id] : names_) named.push_back(id);
     for (const auto& [name, id] : durable_names_) named.push_back(id);
     for (const renaming& r : renamings_) named.push_back(r.file);
-    std::sort(named.begin(), named.end());
+    std::sort(named.data(), named.data() + named.size());
     std::erase_if(contents_, [&](const auto& c) {
         return !std::binary_search(named.begin(), named.end(), c.first);
     });
 }
 
-inline expected<std::vector<file_entry>, file_errc> disk::list(std::string_view directory) const {
+COTERIE_DETAIL_DECL expected<std::vector<file_entry>, file_errc> disk::list(
+    std::string_view directory) const {
     std::vector<file_entry> found;
     const std::string prefix = std::string(directory) + '/';
     for (auto f = names_.lower_bound(prefix); f != names_.end() && f->first.starts_with(prefix);
@@ -348,17 +357,15 @@ inline expected<std::vector<file_entry>, file_errc> disk::list(std::string_view 
     return found;
 }
 
-// --- details: syncs and crashes ----------------------------------------------------------------------
-
 // What does not survive is lost at the next crash, since nothing is left that a later sync would write.
-inline void disk::write_out(content& c, std::uint64_t up_to, double survival) {
+COTERIE_DETAIL_DECL void disk::write_out(content& c, std::uint64_t up_to, double survival) {
     auto next = c.unsynced.begin();
     for (; next != c.unsynced.end() && next->time <= up_to; ++next)
         if (survival == 1 || bernoulli(random_, survival)) apply(c.durable, *next);
     c.unsynced.erase(c.unsynced.begin(), next);
 }
 
-inline expected<void, file_errc> disk::sync(std::string_view file) {
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync(std::string_view file) {
     content* const c = find(file);
     if (c == nullptr) return unexpected(file_errc::not_found);
     const bool failed = fails();
@@ -367,7 +374,7 @@ inline expected<void, file_errc> disk::sync(std::string_view file) {
     return {};
 }
 
-inline expected<void, file_errc> disk::sync_directory(std::string_view directory) {
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_directory(std::string_view directory) {
     if (fails()) return unexpected(file_errc::io_error);
     const auto is_here = [directory](std::string_view name) {
         const std::size_t slash = name.rfind('/');
@@ -377,12 +384,13 @@ inline expected<void, file_errc> disk::sync_directory(std::string_view directory
     return {};
 }
 
-inline std::uint64_t disk::position(std::string_view file) const {
+COTERIE_DETAIL_DECL std::uint64_t disk::position(std::string_view file) const {
     const content* const c = find(file);
     return c == nullptr ? 0 : c->changed;
 }
 
-inline expected<void, file_errc> disk::sync_now(std::string_view file, std::uint64_t up_to) {
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_now(std::string_view file,
+                                                             std::uint64_t up_to) {
     const bool failed = fails();
     if (!failed)
         make_names_durable([&](const renaming& r) {
@@ -396,7 +404,7 @@ inline expected<void, file_errc> disk::sync_now(std::string_view file, std::uint
     return {};
 }
 
-inline void disk::crash() {
+COTERIE_DETAIL_DECL void disk::crash() {
     for (const renaming& r : renamings_)
         if (bernoulli(random_, profile_.survival)) apply(durable_names_, r);
     renamings_.clear();
@@ -405,7 +413,7 @@ inline void disk::crash() {
     forget_nameless();
 }
 
-inline void disk::crash(content& c) {
+COTERIE_DETAIL_DECL void disk::crash(content& c) {
     const auto is_reordered = [this] {
         return profile_.reordering > 0 && bernoulli(random_, profile_.reordering);
     };
@@ -429,7 +437,7 @@ inline void disk::crash(content& c) {
     c.seen = c.durable;
 }
 
-inline disk::content* disk::draw_durable(std::string_view path) {
+COTERIE_DETAIL_DECL disk::content* disk::draw_durable(std::string_view path) {
     const std::string prefix = std::string(path) + '/';
     std::vector<content*> found;
     for (const auto& [name, id] : durable_names_)
@@ -440,7 +448,7 @@ inline disk::content* disk::draw_durable(std::string_view path) {
     return found[static_cast<std::size_t>(uniform_below(random_, found.size()))];
 }
 
-inline void disk::corrupt(std::string_view path) {
+COTERIE_DETAIL_DECL void disk::corrupt(std::string_view path) {
     content* const c = draw_durable(path);
     if (c == nullptr) return;
     const auto bit = static_cast<std::size_t>(uniform_below(random_, c->durable.size() * 8));
@@ -449,7 +457,7 @@ inline void disk::corrupt(std::string_view path) {
     if (bit / 8 < c->seen.size()) c->seen[bit / 8] ^= flipped;
 }
 
-inline void disk::misdirect(std::string_view path) {
+COTERIE_DETAIL_DECL void disk::misdirect(std::string_view path) {
     content* const c = draw_durable(path);
     if (c == nullptr || c->durable.size() < 2) return;
     const std::size_t size = std::min<std::size_t>(512, c->durable.size() / 2);
@@ -465,24 +473,28 @@ inline void disk::misdirect(std::string_view path) {
     }
 }
 
-inline void disk::wipe() noexcept {
+COTERIE_DETAIL_DECL void disk::wipe() noexcept {
     contents_.clear();
     names_.clear();
     durable_names_.clear();
     renamings_.clear();
 }
 
-inline std::uint64_t disk::size() const noexcept {
+COTERIE_DETAIL_DECL std::uint64_t disk::size() const noexcept {
     std::uint64_t sum = 0;
     for (const auto& [name, id] : names_) sum += contents_.at(id).seen.size();
     return sum;
 }
 
-inline std::vector<std::string> disk::files() const {
+COTERIE_DETAIL_DECL std::vector<std::string> disk::files() const {
     std::vector<std::string> names;
     names.reserve(names_.size());
     for (const auto& [name, id] : names_) names.push_back(name);
     return names;
 }
+
+COTERIE_DETAIL_DECL disk::disk(rng random) noexcept : random_(random) {}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -92,11 +92,10 @@ class host;
 /// Requires: it outlives the nodes' programs, or ends with the world.
 class host_network {
 public:
-    explicit host_network(world& w, const host_limits& limits = {})
-        : world_(&w),
-          limits_(limits),
-          datagrams_(w, "datagrams"),
-          streams_(w, "streams", channel::stream) {}
+    explicit host_network(world& w, const host_limits& limits = {});
+    host_network(const host_network&) = delete;
+    host_network& operator=(const host_network&) = delete;
+    ~host_network();
 
     /// Adds a machine that calls `run(coterie::host&)`, now and after each restart. Returns: its number.
     /// `world.program<sim::host>(id)` gives its host.
@@ -115,7 +114,8 @@ private:
     host_limits limits_;
     network<detail::host_packet> datagrams_;
     network<detail::host_packet> streams_;
-    std::map<std::string, trace::node_id, std::less<>> ids_;
+    // A narrower number would add an instantiation of std::map to each program.
+    std::map<std::string, std::size_t, std::less<>> ids_;
 };
 
 /// A host that runs the protocols of one simulated node.
@@ -127,14 +127,12 @@ public:
     template <std::invocable<coterie::host&> Run>
     host(node& self, host_network& net, Run& run)
         // In braces, since else each compiler would draw in an order of its own.
-        : host(self, net, run, std::array{self.random()(), self.random()()}) {}
+        : host(
+              self, net, [&run](coterie::host& started) { run(started); },
+              std::array{self.random()(), self.random()()}) {}
     host(const host&) = delete;
     host& operator=(const host&) = delete;
-    ~host() override {
-        self_.cancel(alarm_);
-        for (const auto& [group, wait] : writes_) self_.cancel(wait);
-        end_protocols();
-    }
+    ~host() override;
 
     /// Returns the machine of the host.
     [[nodiscard]] node& machine() const noexcept { return self_; }
@@ -155,13 +153,9 @@ public:
 
 private:
     using packet = detail::host_packet;
+    using program = callback<void(coterie::host&)>;
 
-    template <std::invocable<coterie::host&> Run>
-    host(node& self, host_network& net, Run& run, const std::array<std::uint64_t, 2>& drawn)
-        : coterie::host(self.name(), drawn[1], rng(drawn[0])), self_(self), net_(net) {
-        begin();
-        start([&] { run(static_cast<coterie::host&>(*this)); });
-    }
+    host(node& self, host_network& net, program run, const std::array<std::uint64_t, 2>& drawn);
 
     struct outgoing_stream {
         std::uint64_t number = 0;    // 0: there is none
@@ -173,12 +167,16 @@ private:
         std::uint64_t position = 0;  // of the next message
         bool is_refused = false;
     };
+    struct peer_state {
+        outgoing_stream outgoing;
+        incoming_stream incoming;
+        std::uint64_t boot = 0;  // 0: it was not heard of
+    };
     // The position of what tells a sender that its stream is refused.
     static constexpr std::uint64_t refusal = ~std::uint64_t{0};
 
     void begin();
-    template <class Run>
-    void start(Run run);
+    void start(program& run);
     void take(trace::node_id from, const packet& p);
     void refuse(trace::node_id from, std::uint64_t stream);
     bool take_in_order(trace::node_id from, const packet& p);
@@ -192,30 +190,16 @@ private:
     expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
                      callback<void(const expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error& error) override {
-        // The disk is sound then, so nothing else in the trace explains the crash.
-        if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
-        self_.world().crash(self_.id());
-    }
-    void rethrow_later(callback<void()> rethrow) override {
-        self_.rethrow_later(std::move(rethrow));
-    }
-    void on_protocol_failure() override { self_.note(failure()); }
-    [[nodiscard]] host_traits traits() const override {
-        const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
-        return {.boot = boot(),
-                .max_message = most,
-                .limits = coterie::detail::limits_for_messages(most),
-                .max_calls = net_.limits_.max_calls};
-    }
+    void on_storage_failure(const record_log_error& error) override;
+    void rethrow_later(callback<void()> rethrow) override;
+    void on_protocol_failure() override;
+    [[nodiscard]] host_traits traits() const override;
 
     node& self_;
     host_network& net_;
     timer_id alarm_;
     std::map<const group_commit*, timer_id> writes_;
-    std::map<trace::node_id, outgoing_stream> outgoing_;
-    std::map<trace::node_id, incoming_stream> incoming_;
-    std::vector<std::uint64_t> met_;  // the boot of each node that was heard of; 0: of none
+    std::map<trace::node_id, peer_state> peers_;
     std::uint64_t streams_ = 0;
     bool finds_no_room_ = false;
     // A program may end its host before the node does.
@@ -226,14 +210,17 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline std::optional<trace::node_id> host_network::find(std::string_view name) {
-    if (const auto known = ids_.find(name); known != ids_.end()) return known->second;
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::optional<trace::node_id> host_network::find(std::string_view name) {
+    if (const auto known = ids_.find(name); known != ids_.end())
+        return static_cast<trace::node_id>(known->second);
     const std::optional<trace::node_id> id = world_->find(name);
-    if (id.has_value()) ids_.emplace(name, *id);
+    if (id.has_value()) ids_[world_->at(*id).name()] = *id;
     return id;
 }
 
-inline void host::begin() {
+COTERIE_DETAIL_DECL void host::begin() {
     wants_labels_ = self_.world().recorder() != nullptr;
     net_.datagrams_.on_message(
         self_, [me = detail::anchored(*this, in_datagrams_)](trace::node_id from, const packet& p) {
@@ -249,40 +236,19 @@ inline void host::begin() {
         });
 }
 
-// As a process does that its supervisor starts again: a program may take the protocol by .value().
-template <class Run>
-void host::start(Run run) {
-#ifdef __cpp_exceptions
-    try {
-        run();
-    } catch (const bad_expected_access<host_error>&) {
-        if (!finds_no_room_) throw;
-    }
-#else
-    run();
-#endif
-    if (!finds_no_room_) return;
-    world& w = self_.world();
-    w.crash(self_.id());
-    w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
-        if (w.at(id).state() == node_state::down) w.restart(id);
-    });
-}
-
-inline void host::take(trace::node_id from, const packet& p) {
+COTERIE_DETAIL_DECL void host::take(trace::node_id from, const packet& p) {
     const std::string& peer = self_.world().at(from).name();
     if (p.position == refusal) return break_stream(from, p.stream);
     if (p.stream != 0 && !take_in_order(from, p)) return;
     if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
-    if (met_.size() <= from) met_.resize(self_.world().node_count());
-    if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
+    if (std::exchange(peers_[from].boot, p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
     if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
 }
 
 // What comes after a gap belongs to a broken stream: this program was started anew, or something was lost.
-inline bool host::take_in_order(trace::node_id from, const packet& p) {
-    incoming_stream& in = incoming_[from];
+COTERIE_DETAIL_DECL bool host::take_in_order(trace::node_id from, const packet& p) {
+    incoming_stream& in = peers_[from].incoming;
     if (in.number != p.stream) in = {.number = p.stream};
     if (in.position != p.position) refuse(from, p.stream);
     if (in.is_refused) return false;
@@ -290,27 +256,27 @@ inline bool host::take_in_order(trace::node_id from, const packet& p) {
     return true;
 }
 
-inline void host::refuse(trace::node_id from, std::uint64_t stream) {
-    if (std::exchange(incoming_[from].is_refused, true)) return;
+COTERIE_DETAIL_DECL void host::refuse(trace::node_id from, std::uint64_t stream) {
+    if (std::exchange(peers_[from].incoming.is_refused, true)) return;
     net_.streams_.send(self_, from, {.stream = stream, .position = refusal});
 }
 
-inline void host::take_back(trace::node_id to, const packet& p) {
+COTERIE_DETAIL_DECL void host::take_back(trace::node_id to, const packet& p) {
     if (p.position != refusal) return break_stream(to, p.stream);
     // The other node would go on to use its stream, so it has to learn this, unless it is down.
-    if (incoming_[to].number == p.stream && self_.world().at(to).state() != node_state::down)
+    if (peers_[to].incoming.number == p.stream && self_.world().at(to).state() != node_state::down)
         net_.streams_.send(self_, to, {.stream = p.stream, .position = refusal});
 }
 
-inline void host::break_stream(trace::node_id to, std::uint64_t stream) {
-    outgoing_stream& out = outgoing_[to];
+COTERIE_DETAIL_DECL void host::break_stream(trace::node_id to, std::uint64_t stream) {
+    outgoing_stream& out = peers_[to].outgoing;
     if (out.number != stream) return;
     out = {};
     change_stream(self_.world().at(to).name(), stream_state::broken);
 }
 
-inline void host::transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
-                           std::string_view label) {
+COTERIE_DETAIL_DECL void host::transmit(const std::string& to, channel via,
+                                        std::span<const std::byte> bytes, std::string_view label) {
     const std::optional<trace::node_id> peer = net_.find(to);
     if (!peer.has_value() || is_stopped()) return;
     packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
@@ -321,10 +287,10 @@ inline void host::transmit(const std::string& to, channel via, std::span<const s
     }
 }
 
-inline void host::send_in_stream(trace::node_id to, packet p) {
+COTERIE_DETAIL_DECL void host::send_in_stream(trace::node_id to, packet p) {
     if (p.bytes.size() > traits().max_message)
         return change_stream(self_.world().at(to).name(), stream_state::too_large);
-    outgoing_stream& out = outgoing_[to];
+    outgoing_stream& out = peers_[to].outgoing;
     const std::uint64_t waiting = net_.streams_.waiting(self_.id(), to);
     if (out.is_full || waiting + p.bytes.size() > net_.limits_.max_queue) {
         if (!std::exchange(out.is_full, true)) wait_for_room(to);
@@ -336,9 +302,9 @@ inline void host::send_in_stream(trace::node_id to, packet p) {
     net_.streams_.send(self_, to, std::move(p));
 }
 
-inline void host::wait_for_room(trace::node_id to) {
+COTERIE_DETAIL_DECL void host::wait_for_room(trace::node_id to) {
     after(std::chrono::milliseconds(10), [this, to] {
-        outgoing_stream& out = outgoing_[to];
+        outgoing_stream& out = peers_[to].outgoing;
         if (!out.is_full) return;
         if (net_.streams_.waiting(self_.id(), to) > net_.limits_.max_queue / 2)
             return wait_for_room(to);
@@ -347,12 +313,13 @@ inline void host::wait_for_room(trace::node_id to) {
     });
 }
 
-inline void host::set_alarm(std::optional<steady_time> when) {
+COTERIE_DETAIL_DECL void host::set_alarm(std::optional<steady_time> when) {
     self_.cancel(alarm_);
     if (when.has_value()) alarm_ = self_.at(*when, [this] { on_alarm(); });
 }
 
-inline expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
+COTERIE_DETAIL_DECL expected<any_record_log*, host_error> host::open_log(
+    const std::string& protocol_name) {
     // As on sockets, the log has room for the largest message and 64 KiB more.
     constexpr std::uint64_t around = 64 << 10;
     const std::uint64_t largest =
@@ -368,8 +335,8 @@ inline expected<any_record_log*, host_error> host::open_log(const std::string& p
     return unexpected(storage_error(log.error()));
 }
 
-inline void host::write_group(group_commit& group,
-                              callback<void(const expected<void, record_log_error>&)> done) {
+COTERIE_DETAIL_DECL void host::write_group(
+    group_commit& group, callback<void(const expected<void, record_log_error>&)> done) {
     expected<void, record_log_error> written = group.write();
     writes_[&group] =
         self_.after(self_.disk().draw_sync_time(),
@@ -378,5 +345,67 @@ inline void host::write_group(group_commit& group,
                         done(written);
                     });
 }
+
+// As a process does that its supervisor starts again: a program may take the protocol by .value().
+COTERIE_DETAIL_DECL void host::start(program& run) {
+#ifdef __cpp_exceptions
+    try {
+        run(*this);
+    } catch (const bad_expected_access<host_error>&) {
+        if (!finds_no_room_) throw;
+    }
+#else
+    run(*this);
+#endif
+    if (!finds_no_room_) return;
+    world& w = self_.world();
+    w.crash(self_.id());
+    w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
+        if (w.at(id).state() == node_state::down) w.restart(id);
+    });
+}
+
+COTERIE_DETAIL_DECL host_network::host_network(world& w, const host_limits& limits)
+    : world_(&w),
+      limits_(limits),
+      datagrams_(w, "datagrams"),
+      streams_(w, "streams", channel::stream) {}
+
+COTERIE_DETAIL_DECL host_network::~host_network() = default;
+
+COTERIE_DETAIL_DECL host::host(node& self, host_network& net, program run,
+                               const std::array<std::uint64_t, 2>& drawn)
+    : coterie::host(self.name(), drawn[1], rng(drawn[0])), self_(self), net_(net) {
+    begin();
+    start(run);
+}
+
+COTERIE_DETAIL_DECL host::~host() {
+    self_.cancel(alarm_);
+    for (const auto& [group, wait] : writes_) self_.cancel(wait);
+    end_protocols();
+}
+
+COTERIE_DETAIL_DECL void host::on_storage_failure(const record_log_error& error) {
+    // The disk is sound then, so nothing else in the trace explains the crash.
+    if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
+    self_.world().crash(self_.id());
+}
+
+COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
+    self_.rethrow_later(std::move(rethrow));
+}
+
+COTERIE_DETAIL_DECL void host::on_protocol_failure() { self_.note(failure()); }
+
+COTERIE_DETAIL_DECL host_traits host::traits() const {
+    const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
+    return {.boot = boot(),
+            .max_message = most,
+            .limits = coterie::detail::limits_for_messages(most),
+            .max_calls = net_.limits_.max_calls};
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

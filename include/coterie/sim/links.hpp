@@ -59,18 +59,10 @@ public:
     };
 
     /// Sets the profile of all links, also of those that had their own.
-    void set_profile(const link_profile& profile) {
-        profiles_.assign(1, profile);
-        for (link& l : table_) l.profile = 0;
-    }
+    void set_profile(const link_profile& profile);
 
     /// Sets the profile of a link in one direction.
-    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile) {
-        link& l = at(from, to);
-        if (l.profile != 0) return void(profiles_[l.profile] = profile);
-        l.profile = static_cast<std::uint32_t>(profiles_.size());
-        profiles_.push_back(profile);
-    }
+    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile);
 
     /// Returns the profile of a link in one direction.
     [[nodiscard]] const link_profile& profile(trace::node_id from,
@@ -141,7 +133,9 @@ void widen(std::vector<T>& table, trace::node_id nodes, trace::node_id wanted) {
 
 }  // namespace detail
 
-inline std::vector<std::uint32_t> links::partition(
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::vector<std::uint32_t> links::partition(
     std::span<const std::vector<trace::node_id>> groups) {
     std::vector<std::uint32_t> group_of(nodes_, static_cast<std::uint32_t>(groups.size()));
     for (std::uint32_t g = 0; g < groups.size(); ++g)
@@ -155,10 +149,25 @@ inline std::vector<std::uint32_t> links::partition(
     return group_of;
 }
 
-inline void links::set_node_count(trace::node_id count) {
+COTERIE_DETAIL_DECL void links::set_node_count(trace::node_id count) {
     COTERIE_ASSERT(count >= nodes_);
     if (!table_.empty()) detail::widen(table_, nodes_, count);
     nodes_ = count;
 }
+
+COTERIE_DETAIL_DECL void links::set_profile(const link_profile& profile) {
+    profiles_.assign(1, profile);
+    for (link& l : table_) l.profile = 0;
+}
+
+COTERIE_DETAIL_DECL void links::set_profile(trace::node_id from, trace::node_id to,
+                                            const link_profile& profile) {
+    link& l = at(from, to);
+    if (l.profile != 0) return void(profiles_[l.profile] = profile);
+    l.profile = static_cast<std::uint32_t>(profiles_.size());
+    profiles_.push_back(profile);
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -77,13 +77,6 @@ void run_script(world& w, fault_script script);
 
 // --- details ---------------------------------------------------------------------------------------
 
-inline nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
-    for_each_link([&](trace::node_id from, trace::node_id to) {
-        links_.push_back(w.links().profile(from, to));
-    });
-    for (trace::node_id id = 0; id < nodes_; ++id) disks_.push_back(w.at(id).disk().profile());
-}
-
 namespace detail {
 
 /// Whether the world itself says in its trace that this has happened: what befalls nodes, and which links
@@ -105,143 +98,6 @@ constexpr bool is_told_by_world(fault_kind kind) noexcept {
 }
 
 }  // namespace detail
-
-inline bool nemesis::apply(const fault& f) {
-    const std::optional<trace::node_id> node = world_->find(f.node);
-    const std::optional<trace::node_id> to = world_->find(f.to);
-    if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
-    if (!detail::is_told_by_world(f.kind)) {
-        std::string what;
-        f.append_what(what);
-        world_->note(what);
-    }
-    if (node && to) return apply_to_link(f, *node, *to);
-    if (node)
-        apply_to_node(f, *node);
-    else
-        apply_to_all(f);
-    return true;
-}
-
-inline bool nemesis::apply_to_link(const fault& f, trace::node_id from, trace::node_id to) {
-    links& all = world_->links();
-    switch (f.kind) {
-        case fault_kind::cut: world_->cut(from, to); break;
-        case fault_kind::hold: world_->hold(from, to); break;
-        case fault_kind::release: world_->release(from, to); break;
-        case fault_kind::link_well: make_link_well(from, to); break;
-        default: all.set_profile(from, to, f.change.applied_to(all.profile(from, to))); break;
-    }
-    return true;
-}
-
-inline void nemesis::apply_to_node(const fault& f, trace::node_id id) {
-    switch (f.kind) {
-        case fault_kind::crash: world_->crash(id); break;
-        case fault_kind::restart: world_->restart(id); break;
-        case fault_kind::resume: world_->resume(id); break;
-        case fault_kind::pause:
-        case fault_kind::suspend:
-            f.kind == fault_kind::pause ? world_->pause(id) : world_->suspend(id);
-            if (f.amount.count() > 0) world_->after(f.amount, [w = world_, id] { w->resume(id); });
-            break;
-        case fault_kind::step:
-        case fault_kind::drift:
-        case fault_kind::freeze:
-        case fault_kind::thaw: apply_to_clock(f, id); break;
-        case fault_kind::clock_offset:
-        case fault_kind::clock_reset: set_clock(f, id); break;
-        default: apply_to_disk(f, id); break;
-    }
-}
-
-inline void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
-    switch (f.kind) {
-        case fault_kind::step: world_->step_clock(id, f.amount); break;
-        case fault_kind::drift: world_->set_drift(id, f.rate); break;
-        case fault_kind::freeze:
-            world_->freeze_clock(id);
-            if (f.amount.count() > 0)
-                world_->after(f.amount, [w = world_, id] { w->thaw_clock(id); });
-            break;
-        default: world_->thaw_clock(id); break;
-    }
-}
-
-inline void nemesis::set_clock(const fault& f, trace::node_id id) {
-    const bool is_reset = f.kind == fault_kind::clock_reset;
-    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
-    if (!is_reset) world_->step_clock(id, f.offset);
-    wrong_clocks_.insert(id);
-    if (f.amount.count() > 0)
-        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
-}
-
-inline void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
-    disk& d = world_->at(id).disk();
-    disk_profile profile = d.profile();
-    switch (f.kind) {
-        case fault_kind::disk_corrupt: return d.corrupt(f.file);
-        case fault_kind::disk_misdirect: return d.misdirect(f.file);
-        case fault_kind::disk_wipe: return d.wipe();
-        case fault_kind::disk_well: return make_disk_well(id);
-        case fault_kind::disk_full: profile.capacity = 0; break;
-        case fault_kind::disk_slow: profile.sync = latency::uniform(f.sync.low, f.sync.high); break;
-        default: profile.failure = f.failing.value(); break;
-    }
-    d.set_profile(profile);
-}
-
-inline void nemesis::apply_to_all(const fault& f) {
-    links& all = world_->links();
-    switch (f.kind) {
-        case fault_kind::partition: return partition(f.groups);
-        case fault_kind::heal: return world_->heal();
-        case fault_kind::links:
-            return for_each_link([&](trace::node_id from, trace::node_id to) {
-                all.set_profile(from, to, f.change.applied_to(all.profile(from, to)));
-            });
-        case fault_kind::links_well:
-            return for_each_link(
-                [&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
-        case fault_kind::calm: return calm();
-        default: COTERIE_ASSERT(false);  // A fault of a node that names none.
-    }
-}
-
-inline void nemesis::partition(const std::vector<std::vector<std::string>>& groups) {
-    std::vector<std::vector<trace::node_id>> found;
-    for (const auto& group : groups) {
-        found.emplace_back();
-        for (const std::string& name : group)
-            if (const auto id = world_->find(name)) found.back().push_back(*id);
-        if (found.back().empty()) found.pop_back();
-    }
-    world_->partition(found);
-}
-
-inline void nemesis::calm() {
-    world_->heal();
-    for_each_link([&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
-    for (trace::node_id id = 0; id < world_->node_count(); ++id) {
-        make_disk_well(id);
-        world_->thaw_clock(id);
-        world_->set_drift(id, {});
-        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
-        world_->resume(id);
-        if (world_->at(id).state() == node_state::down) world_->restart(id);
-    }
-}
-
-inline void nemesis::make_link_well(trace::node_id from, trace::node_id to) {
-    const bool known = from < nodes_ && to < nodes_;
-    world_->links().set_profile(from, to,
-                                known ? links_[std::size_t{from} * nodes_ + to] : link_profile{});
-}
-
-inline void nemesis::make_disk_well(trace::node_id id) {
-    world_->at(id).disk().set_profile(id < nodes_ ? disks_[id] : disk_profile{});
-}
 
 namespace detail {
 
@@ -275,5 +131,154 @@ inline void run_script(world& w, fault_script script) {
     detail::sort_by_time(script.faults);
     detail::script_runner(w, std::move(script)).wait();
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
+    for_each_link([&](trace::node_id from, trace::node_id to) {
+        links_.push_back(w.links().profile(from, to));
+    });
+    for (trace::node_id id = 0; id < nodes_; ++id) disks_.push_back(w.at(id).disk().profile());
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
+    const std::optional<trace::node_id> node = world_->find(f.node);
+    const std::optional<trace::node_id> to = world_->find(f.to);
+    if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
+    if (!detail::is_told_by_world(f.kind)) {
+        std::string what;
+        f.append_what(what);
+        world_->note(what);
+    }
+    if (node && to) return apply_to_link(f, *node, *to);
+    if (node)
+        apply_to_node(f, *node);
+    else
+        apply_to_all(f);
+    return true;
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply_to_link(const fault& f, trace::node_id from,
+                                                trace::node_id to) {
+    links& all = world_->links();
+    switch (f.kind) {
+        case fault_kind::cut: world_->cut(from, to); break;
+        case fault_kind::hold: world_->hold(from, to); break;
+        case fault_kind::release: world_->release(from, to); break;
+        case fault_kind::link_well: make_link_well(from, to); break;
+        default: all.set_profile(from, to, f.change.applied_to(all.profile(from, to))); break;
+    }
+    return true;
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_node(const fault& f, trace::node_id id) {
+    switch (f.kind) {
+        case fault_kind::crash: world_->crash(id); break;
+        case fault_kind::restart: world_->restart(id); break;
+        case fault_kind::resume: world_->resume(id); break;
+        case fault_kind::pause:
+        case fault_kind::suspend:
+            f.kind == fault_kind::pause ? world_->pause(id) : world_->suspend(id);
+            if (f.amount.count() > 0) world_->after(f.amount, [w = world_, id] { w->resume(id); });
+            break;
+        case fault_kind::step:
+        case fault_kind::drift:
+        case fault_kind::freeze:
+        case fault_kind::thaw: apply_to_clock(f, id); break;
+        case fault_kind::clock_offset:
+        case fault_kind::clock_reset: set_clock(f, id); break;
+        default: apply_to_disk(f, id); break;
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
+    switch (f.kind) {
+        case fault_kind::step: world_->step_clock(id, f.amount); break;
+        case fault_kind::drift: world_->set_drift(id, f.rate); break;
+        case fault_kind::freeze:
+            world_->freeze_clock(id);
+            if (f.amount.count() > 0)
+                world_->after(f.amount, [w = world_, id] { w->thaw_clock(id); });
+            break;
+        default: world_->thaw_clock(id); break;
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::set_clock(const fault& f, trace::node_id id) {
+    const bool is_reset = f.kind == fault_kind::clock_reset;
+    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
+    if (!is_reset) world_->step_clock(id, f.offset);
+    wrong_clocks_.insert(id);
+    if (f.amount.count() > 0)
+        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
+    disk& d = world_->at(id).disk();
+    disk_profile profile = d.profile();
+    switch (f.kind) {
+        case fault_kind::disk_corrupt: return d.corrupt(f.file);
+        case fault_kind::disk_misdirect: return d.misdirect(f.file);
+        case fault_kind::disk_wipe: return d.wipe();
+        case fault_kind::disk_well: return make_disk_well(id);
+        case fault_kind::disk_full: profile.capacity = 0; break;
+        case fault_kind::disk_slow: profile.sync = latency::uniform(f.sync.low, f.sync.high); break;
+        default: profile.failure = f.failing.value(); break;
+    }
+    d.set_profile(profile);
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_all(const fault& f) {
+    links& all = world_->links();
+    switch (f.kind) {
+        case fault_kind::partition: return partition(f.groups);
+        case fault_kind::heal: return world_->heal();
+        case fault_kind::links:
+            return for_each_link([&](trace::node_id from, trace::node_id to) {
+                all.set_profile(from, to, f.change.applied_to(all.profile(from, to)));
+            });
+        case fault_kind::links_well:
+            return for_each_link(
+                [&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
+        case fault_kind::calm: return calm();
+        default: COTERIE_ASSERT(false);  // A fault of a node that names none.
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::partition(const std::vector<std::vector<std::string>>& groups) {
+    std::vector<std::vector<trace::node_id>> found;
+    for (const auto& group : groups) {
+        found.emplace_back();
+        for (const std::string& name : group)
+            if (const auto id = world_->find(name)) found.back().push_back(*id);
+        if (found.back().empty()) found.pop_back();
+    }
+    world_->partition(found);
+}
+
+COTERIE_DETAIL_DECL void nemesis::calm() {
+    world_->heal();
+    for_each_link([&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
+    for (trace::node_id id = 0; id < world_->node_count(); ++id) {
+        make_disk_well(id);
+        world_->thaw_clock(id);
+        world_->set_drift(id, {});
+        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
+        world_->resume(id);
+        if (world_->at(id).state() == node_state::down) world_->restart(id);
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::make_link_well(trace::node_id from, trace::node_id to) {
+    const bool known = from < nodes_ && to < nodes_;
+    world_->links().set_profile(from, to,
+                                known ? links_[std::size_t{from} * nodes_ + to] : link_profile{});
+}
+
+COTERIE_DETAIL_DECL void nemesis::make_disk_well(trace::node_id id) {
+    world_->at(id).disk().set_profile(id < nodes_ ? disks_[id] : disk_profile{});
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -149,14 +149,7 @@ private:
     };
 
     node(sim::world& w, detail::world_events& events, trace::node_id id, std::string_view name,
-         const node_clock& clock, std::uint64_t seed)
-        : world_(&w),
-          events_(&events),
-          id_(id),
-          name_(name),
-          clock_(clock),
-          random_(seed, "node", id),
-          disk_(rng(seed, "disk", id)) {}
+         const node_clock& clock, std::uint64_t seed);
 
     // Runs something of the program. If the node is made to crash meanwhile, it does so at the end.
     template <class F>
@@ -222,26 +215,7 @@ public:
 
 }  // namespace detail
 
-inline node::~node() { delete program_; }
-
 inline steady_time node::now() const noexcept { return clock_.steady(events_->now()); }
-inline wall_time node::wall_now() const noexcept { return clock_.wall(events_->now()); }
-
-inline auto node::steady_clock() const noexcept {
-    struct clock {
-        const node* machine;
-        [[nodiscard]] steady_time now() const noexcept { return machine->now(); }
-    };
-    return clock{this};
-}
-
-inline auto node::wall_clock() const noexcept {
-    struct clock {
-        const node* machine;
-        [[nodiscard]] wall_time now() const noexcept { return machine->wall_now(); }
-    };
-    return clock{this};
-}
 
 template <class F>
 void node::run(F&& f) {
@@ -257,7 +231,31 @@ void node::run(F&& f) {
     if (std::exchange(doomed_, false)) crash();
 }
 
-inline void node::start() {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL node::~node() { delete program_; }
+
+COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
+    return clock_.wall(events_->now());
+}
+
+COTERIE_DETAIL_DECL auto node::steady_clock() const noexcept {
+    struct clock {
+        const node* machine;
+        [[nodiscard]] steady_time now() const noexcept { return machine->now(); }
+    };
+    return clock{this};
+}
+
+COTERIE_DETAIL_DECL auto node::wall_clock() const noexcept {
+    struct clock {
+        const node* machine;
+        [[nodiscard]] wall_time now() const noexcept { return machine->wall_now(); }
+    };
+    return clock{this};
+}
+
+COTERIE_DETAIL_DECL void node::start() {
     ++incarnation_;
     state_ = node_state::up;
     events_->tell(incarnation_ == 1 ? trace::trace_kind::start : trace::trace_kind::restart, id_,
@@ -265,7 +263,7 @@ inline void node::start() {
     run([&] { program_ = make_program_(*this); });
 }
 
-inline void node::crash() {
+COTERIE_DETAIL_DECL void node::crash() {
     if (running_) return void(doomed_ = true);
     if (state_ == node_state::down) return;
     state_ = node_state::down;
@@ -283,13 +281,13 @@ inline void node::crash() {
     for (const detail::event& e : std::exchange(deferred_, {})) e.target->on_event(e.token);
 }
 
-inline void node::halt(node_state how) {
+COTERIE_DETAIL_DECL void node::halt(node_state how) {
     if (state_ != node_state::up) return;
     state_ = how;
     events_->tell(trace::trace_kind::pause, id_, how == node_state::suspended ? "suspended" : "");
 }
 
-inline void node::resume() {
+COTERIE_DETAIL_DECL void node::resume() {
     if (state_ == node_state::up || state_ == node_state::down) return;
     state_ = node_state::up;
     events_->tell(trace::trace_kind::resume, id_, {});
@@ -299,7 +297,7 @@ inline void node::resume() {
     arm();
 }
 
-inline timer_id node::at(steady_time when, callback<void()> f) {
+COTERIE_DETAIL_DECL timer_id node::at(steady_time when, callback<void()> f) {
     if (!is_alive()) return {};
     if (++generation_ == 0) ++generation_;
     const timer_id id{timers_.put({std::move(f), generation_}), generation_};
@@ -308,7 +306,7 @@ inline timer_id node::at(steady_time when, callback<void()> f) {
     return id;
 }
 
-inline void node::cancel(timer_id id) {
+COTERIE_DETAIL_DECL void node::cancel(timer_id id) {
     if (id.generation == 0 || !is_set(id)) return;
     end(id);
     ++cancelled_;
@@ -317,7 +315,7 @@ inline void node::cancel(timer_id id) {
     cancelled_ = 0;
 }
 
-inline void node::arm() {
+COTERIE_DETAIL_DECL void node::arm() {
     if (deadlines_.empty() || state_ != node_state::up) return;
     const steady_time due = std::max(clock_.true_time(deadlines_.next_time()), events_->now());
     if (due == steady_time::max() || (!wakes_.empty() && wakes_.back() <= due)) return;
@@ -325,7 +323,7 @@ inline void node::arm() {
     events_->push(due, {this, 0});
 }
 
-inline void node::on_event(std::uint64_t) {
+COTERIE_DETAIL_DECL void node::on_event(std::uint64_t) {
     wakes_.pop_back();
     if (state_ != node_state::up) return;
     const steady_time local = now();
@@ -344,18 +342,33 @@ inline void node::on_event(std::uint64_t) {
     arm();
 }
 
-inline bool node::defer(detail::event_target& target, std::uint64_t token) {
+COTERIE_DETAIL_DECL bool node::defer(detail::event_target& target, std::uint64_t token) {
     if (state_ == node_state::up || state_ == node_state::down) return false;
     deferred_.push_back({&target, token});
     return true;
 }
 
-inline void node::sync(std::string_view file, callback<void(expected<void, file_errc>)> done) {
+COTERIE_DETAIL_DECL void node::sync(std::string_view file,
+                                    callback<void(expected<void, file_errc>)> done) {
     after(disk_.draw_sync_time(),
           [this, file = std::string(file), up_to = disk_.position(file),
            done = std::move(done)]() mutable { done(disk_.sync_now(file, up_to)); });
 }
 
-inline void node::note(std::string_view text) { events_->tell(trace::trace_kind::note, id_, text); }
+COTERIE_DETAIL_DECL void node::note(std::string_view text) {
+    events_->tell(trace::trace_kind::note, id_, text);
+}
+
+COTERIE_DETAIL_DECL node::node(sim::world& w, detail::world_events& events, trace::node_id id,
+                               std::string_view name, const node_clock& clock, std::uint64_t seed)
+    : world_(&w),
+      events_(&events),
+      id_(id),
+      name_(name),
+      clock_(clock),
+      random_(seed, "node", id),
+      disk_(rng(seed, "disk", id)) {}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -74,14 +74,10 @@ struct world_options {
 /// It begins at steady time zero. One seed gives one run.
 class world final : detail::event_target {
 public:
-    explicit world(std::uint64_t seed, const world_options& options = {})
-        : start_(options.start), events_(seed), clocks_random_(seed, "clocks") {
-        rng keys(seed, "hash key");
-        hash_key_ = {keys(), keys()};
-    }
+    explicit world(std::uint64_t seed, const world_options& options = {});
     world(const world&) = delete;
     world& operator=(const world&) = delete;
-    inline ~world();
+    ~world();
 
     /// Returns the seed, on which the whole run depends.
     [[nodiscard]] std::uint64_t seed() const noexcept { return events_.seed(); }
@@ -280,23 +276,6 @@ private:
 
 }  // namespace detail
 
-inline world::~world() {
-    for (node* n : nodes_) delete n;
-    for (detail::any_network* n : networks_) n->on_end_of_world();
-}
-
-inline void world::forget(const detail::any_network& c) {
-    std::erase(networks_, &c);
-    events_.forget(c);
-    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
-    for (node* n : nodes_) {
-        std::erase_if(n->deferred_, is_its);
-        std::erase_if(n->unsent_, is_its);
-    }
-}
-
-// Nodes
-
 template <class Program, class... Arguments>
     requires std::constructible_from<Program, node&, std::remove_reference_t<Arguments>&...>
 trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
@@ -325,28 +304,6 @@ trace::node_id world::add(std::string_view name, Start start) {
     });
 }
 
-inline trace::node_id world::add_machine(std::string_view name,
-                                         callback<detail::program*(node&)> make_program) {
-    const trace::node_id id = node_count();
-    const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
-    const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
-    node* const n = new node(*this, events_, id, name, clock, seed());
-    nodes_.push_back(n);
-    disciplines_.push_back(0);
-    links_.set_node_count(node_count());
-    if (recorder() != nullptr) recorder()->name_node(id, name);
-    n->make_program_ = std::move(make_program);
-    const hash_key_scope scope(hash_key_);
-    n->start();
-    return id;
-}
-
-inline std::optional<trace::node_id> world::find(std::string_view name) const noexcept {
-    for (const node* n : nodes_)
-        if (n->name() == name) return n->id();
-    return {};
-}
-
 template <class T>
 T* world::program(trace::node_id id) {
     detail::program* const p = at(id).program_;
@@ -365,22 +322,6 @@ bool world::on(trace::node_id id, F&& f) {
     return true;
 }
 
-// Running
-
-inline void world::at(steady_time when, callback<void()> f) {
-    events_.push(std::max(when, now()), {this, callbacks_.put(std::move(f))});
-}
-
-inline void world::on_event(std::uint64_t token) {
-    callback<void()> f = callbacks_.take(static_cast<std::uint32_t>(token));
-    events_.run("the simulation", f, [] {});
-}
-
-inline void world::run_until(steady_time when) {
-    while (events_.has_one_until(when)) step();
-    events_.skip_to(std::max(now(), when));
-}
-
 template <std::predicate Condition>
 bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
     const steady_time end = saturating_add(now(), limit);
@@ -394,11 +335,63 @@ bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
     return true;
 }
 
-// Faults
+#if COTERIE_DETAIL_DEFINITIONS
 
-inline void world::crash(trace::node_id id) { at(id).crash(); }
+COTERIE_DETAIL_DECL world::~world() {
+    for (node* n : nodes_) delete n;
+    for (detail::any_network* n : networks_) n->on_end_of_world();
+}
 
-inline void world::restart(trace::node_id id) {
+COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
+    std::erase(networks_, &c);
+    events_.forget(c);
+    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
+    for (node* n : nodes_) {
+        std::erase_if(n->deferred_, is_its);
+        std::erase_if(n->unsent_, is_its);
+    }
+}
+
+COTERIE_DETAIL_DECL trace::node_id world::add_machine(
+    std::string_view name, callback<detail::program*(node&)> make_program) {
+    const trace::node_id id = node_count();
+    const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
+    const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
+    node* const n = new node(*this, events_, id, name, clock, seed());
+    nodes_.push_back(n);
+    disciplines_.push_back(0);
+    links_.set_node_count(node_count());
+    if (recorder() != nullptr) recorder()->name_node(id, name);
+    n->make_program_ = std::move(make_program);
+    const hash_key_scope scope(hash_key_);
+    n->start();
+    return id;
+}
+
+COTERIE_DETAIL_DECL std::optional<trace::node_id> world::find(
+    std::string_view name) const noexcept {
+    for (const node* n : nodes_)
+        if (n->name() == name) return n->id();
+    return {};
+}
+
+COTERIE_DETAIL_DECL void world::at(steady_time when, callback<void()> f) {
+    events_.push(std::max(when, now()), {this, callbacks_.put(std::move(f))});
+}
+
+COTERIE_DETAIL_DECL void world::on_event(std::uint64_t token) {
+    callback<void()> f = callbacks_.take(static_cast<std::uint32_t>(token));
+    events_.run("the simulation", f, [] {});
+}
+
+COTERIE_DETAIL_DECL void world::run_until(steady_time when) {
+    while (events_.has_one_until(when)) step();
+    events_.skip_to(std::max(now(), when));
+}
+
+COTERIE_DETAIL_DECL void world::crash(trace::node_id id) { at(id).crash(); }
+
+COTERIE_DETAIL_DECL void world::restart(trace::node_id id) {
     node& n = at(id);
     if (n.running_) {
         // Not under the program's own feet.
@@ -410,34 +403,39 @@ inline void world::restart(trace::node_id id) {
     n.start();
 }
 
-inline void world::pause(trace::node_id id) { at(id).halt(node_state::paused); }
-inline void world::suspend(trace::node_id id) { at(id).halt(node_state::suspended); }
-inline void world::resume(trace::node_id id) { at(id).resume(); }
+COTERIE_DETAIL_DECL void world::pause(trace::node_id id) { at(id).halt(node_state::paused); }
 
-inline void world::set_drift(trace::node_id id, drift error) {
+COTERIE_DETAIL_DECL void world::suspend(trace::node_id id) { at(id).halt(node_state::suspended); }
+
+COTERIE_DETAIL_DECL void world::resume(trace::node_id id) { at(id).resume(); }
+
+COTERIE_DETAIL_DECL void world::set_drift(trace::node_id id, drift error) {
     at(id).clock_.set_drift(now(), error);
     at(id).arm();
 }
 
-inline void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
+COTERIE_DETAIL_DECL void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
     at(id).clock_.step(by);
 }
 
-inline void world::set_clock(trace::node_id id, wall_time to) { at(id).clock_.set_wall(now(), to); }
+COTERIE_DETAIL_DECL void world::set_clock(trace::node_id id, wall_time to) {
+    at(id).clock_.set_wall(now(), to);
+}
 
-inline void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
+COTERIE_DETAIL_DECL void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
 
-inline void world::thaw_clock(trace::node_id id) {
+COTERIE_DETAIL_DECL void world::thaw_clock(trace::node_id id) {
     at(id).clock_.unfreeze(now());
     at(id).arm();
 }
 
-inline void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
+COTERIE_DETAIL_DECL void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
     COTERIE_DETAIL_REQUIRE_VALID(how);
     correct_clock(id, how, ++disciplines_[id]);
 }
 
-inline void world::correct_clock(trace::node_id id, ntp_discipline how, std::uint64_t number) {
+COTERIE_DETAIL_DECL void world::correct_clock(trace::node_id id, ntp_discipline how,
+                                              std::uint64_t number) {
     if (disciplines_[id] != number) return;
     node& n = at(id);
     const auto bound = how.precision.count();
@@ -449,7 +447,7 @@ inline void world::correct_clock(trace::node_id id, ntp_discipline how, std::uin
     after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
 }
 
-inline void world::partition(std::span<const std::vector<trace::node_id>> groups) {
+COTERIE_DETAIL_DECL void world::partition(std::span<const std::vector<trace::node_id>> groups) {
     part_of_ = links_.partition(groups);
     std::string text = "partition";
     for (const auto& group : groups) {
@@ -460,8 +458,8 @@ inline void world::partition(std::span<const std::vector<trace::node_id>> groups
     tell_links();
 }
 
-inline void world::change_link(trace::node_id from, trace::node_id to, links::state s,
-                               std::string_view what) {
+COTERIE_DETAIL_DECL void world::change_link(trace::node_id from, trace::node_id to, links::state s,
+                                            std::string_view what) {
     links_.set_state(from, to, s);
     std::string text(what);
     ((((text += ' ') += at(from).name()) += " -> ")) += at(to).name();
@@ -469,20 +467,20 @@ inline void world::change_link(trace::node_id from, trace::node_id to, links::st
     tell_links();
 }
 
-inline void world::cut(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::cut(trace::node_id from, trace::node_id to) {
     change_link(from, to, links::state::cut, "cut");
 }
 
-inline void world::hold(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::hold(trace::node_id from, trace::node_id to) {
     change_link(from, to, links::state::held, "hold");
 }
 
-inline void world::release(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::release(trace::node_id from, trace::node_id to) {
     change_link(from, to, links::state::open, "release");
     release_held(from, to);
 }
 
-inline void world::heal() {
+COTERIE_DETAIL_DECL void world::heal() {
     links_.heal();
     part_of_.clear();
     events_.tell(trace::trace_kind::fault, trace::no_node, "heal");
@@ -491,20 +489,18 @@ inline void world::heal() {
         for (trace::node_id to = 0; to < node_count(); ++to) release_held(from, to);
 }
 
-inline void world::release_held(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::release_held(trace::node_id from, trace::node_id to) {
     for (detail::any_network* n : networks_) n->on_release(from, to);
 }
 
-// Knowledge
-
-inline void world::record_to(trace::trace* recorder) {
+COTERIE_DETAIL_DECL void world::record_to(trace::trace* recorder) {
     events_.record_to(recorder);
     if (recorder == nullptr) return;
     for (const node* n : nodes_) recorder->name_node(n->id(), n->name());
 }
 
 // A cut between two parts needs no word of its own.
-inline void world::tell_links() {
+COTERIE_DETAIL_DECL void world::tell_links() {
     if (recorder() == nullptr) return;
     const auto part = [&](trace::node_id id) { return id < part_of_.size() ? part_of_[id] : 0; };
     std::vector<trace::blocked_link> blocked;
@@ -514,5 +510,13 @@ inline void world::tell_links() {
                 blocked.push_back({from, to});
     recorder()->separate(now(), part_of_, blocked);
 }
+
+COTERIE_DETAIL_DECL world::world(std::uint64_t seed, const world_options& options)
+    : start_(options.start), events_(seed), clocks_random_(seed, "clocks") {
+    rng keys(seed, "hash key");
+    hash_key_ = {keys(), keys()};
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

@@ -132,15 +132,10 @@ public:
     using value_type = trace_event;
 
     trace() = default;
-    explicit trace(trace_options options) : options_(options) {}
+    explicit trace(trace_options options);
 
     /// Sets the name of a node. Requires: node < max_nodes.
-    void name_node(node_id node, std::string_view name) {
-        count_node(node);
-        if (names_.size() <= node) names_.resize(node + std::size_t{1});
-        names_[node] = cut(name);
-        hash_.add({tag_name, node}, name);
-    }
+    void name_node(node_id node, std::string_view name);
 
     /// Adds an event. Requires: `at` is not before the last event; a node, except for a fault; a peer for send, receive
     /// and lose.
@@ -264,20 +259,9 @@ private:
         return text.substr(0, end);
     }
 
-    void open_block() {
-        if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
-        blocks_.push_back(std::exchange(spare_, block{}));
-        blocks_.back().events.reserve(block_size);
-    }
+    void open_block();
 
-    void drop_first() {
-        if (++first_ < block_size) return;
-        first_ = 0;
-        spare_ = std::move(blocks_.front());
-        spare_.events.clear();
-        spare_.texts.clear();
-        blocks_.pop_front();
-    }
+    void drop_first();
 
     // So that the texts of a block have less than 2^32 bytes.
     static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
@@ -322,11 +306,15 @@ private:
     std::size_t i_ = 0;
 };
 
-inline trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
-inline trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+#if COTERIE_DETAIL_DEFINITIONS
 
-inline void trace::separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                            std::span<const blocked_link> blocked) {
+COTERIE_DETAIL_DECL trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
+
+COTERIE_DETAIL_DECL trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+
+COTERIE_DETAIL_DECL void trace::separate(steady_time at,
+                                         std::span<const std::uint32_t> group_of_node,
+                                         std::span<const blocked_link> blocked) {
     hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
     for (const std::uint32_t group : group_of_node) hash_.add({group});
     for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
@@ -334,5 +322,31 @@ inline void trace::separate(steady_time at, std::span<const std::uint32_t> group
         {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
     if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
 }
+
+COTERIE_DETAIL_DECL trace::trace(trace_options options) : options_(options) {}
+
+COTERIE_DETAIL_DECL void trace::name_node(node_id node, std::string_view name) {
+    count_node(node);
+    if (names_.size() <= node) names_.resize(node + std::size_t{1});
+    names_[node] = cut(name);
+    hash_.add({tag_name, node}, name);
+}
+
+COTERIE_DETAIL_DECL void trace::open_block() {
+    if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
+    blocks_.push_back(std::exchange(spare_, block{}));
+    blocks_.back().events.reserve(block_size);
+}
+
+COTERIE_DETAIL_DECL void trace::drop_first() {
+    if (++first_ < block_size) return;
+    first_ = 0;
+    spare_ = std::move(blocks_.front());
+    spare_.events.clear();
+    spare_.texts.clear();
+    blocks_.pop_front();
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::trace

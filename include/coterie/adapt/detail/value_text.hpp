@@ -111,7 +111,8 @@ void put_element_text(text_writer& out, const T& x) {
         out("'", std::string_view(&x, 1), "'");
     } else if constexpr (std::is_arithmetic_v<T>) {
         char digits[64];
-        out.text.append(digits, std::to_chars(digits, std::end(digits), +x).ptr);
+        const char* const end = std::to_chars(digits, std::end(digits), +x).ptr;
+        out.text.append(digits, static_cast<std::size_t>(end - digits));
     } else {
         std::string escaped;
         for (const char c : std::string_view(x)) {

@@ -72,8 +72,8 @@ template <class Command>
 
 /// Whether there are marks from an entry on.
 template <class Command>
-[[nodiscard, gnu::always_inline]] inline bool has_marks_from(const entry_run<Command>& entries,
-                                                             std::uint64_t begin) noexcept {
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_marks_from(
+    const entry_run<Command>& entries, std::uint64_t begin) noexcept {
     return !entries.marks().empty() && entries.marks().back().index >= begin;
 }
 
@@ -93,7 +93,7 @@ template <class Command>
 /// The bytes of the entries from `begin` to before `end`. Complexity: constant where all commands have the same size
 /// and there are no marks.
 template <class Command>
-[[nodiscard, gnu::always_inline]] inline std::size_t bytes_between(
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t bytes_between(
     const entry_run<Command>& entries, std::uint64_t begin, std::uint64_t end) noexcept {
     std::size_t bytes = 0;
     if constexpr (!sized_command<Command>)
@@ -123,9 +123,8 @@ template <class Command>
 
 /// Where a message ends that begins with this entry: it has one at least, and no more than these bytes if it has two.
 template <class Command>
-[[nodiscard, gnu::always_inline]] inline std::uint64_t end_within(const entry_run<Command>& entries,
-                                                                  std::uint64_t begin,
-                                                                  std::size_t bytes) noexcept {
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t end_within(
+    const entry_run<Command>& entries, std::uint64_t begin, std::size_t bytes) noexcept {
     if constexpr (!sized_command<Command>) {
         const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
         if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());

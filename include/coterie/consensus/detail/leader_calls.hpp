@@ -98,15 +98,7 @@ public:
     }
 
 private:
-    [[nodiscard]] bool is_in_effect(const configuration& members) const {
-        if (members.is_joint()) return false;
-        for (auto c = changes_.begin(); c != changes_.end(); ++c) {
-            const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
-            const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
-            if (!is_overridden && !has_role(members, *c)) return false;
-        }
-        return true;
-    }
+    [[nodiscard]] bool is_in_effect(const configuration& members) const;
 
     [[nodiscard]] bool has_role(const configuration& members, const member_change& c) const {
         if (c.what == change_kind::add_voter) return members.counts(c.node);
@@ -145,5 +137,19 @@ public:
 private:
     std::string successor_;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool change_call::is_in_effect(const configuration& members) const {
+    if (members.is_joint()) return false;
+    for (auto c = changes_.begin(); c != changes_.end(); ++c) {
+        const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
+        const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
+        if (!is_overridden && !has_role(members, *c)) return false;
+    }
+    return true;
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -14,8 +14,8 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 /// Returns a == b.
-[[nodiscard, gnu::always_inline]] inline bool same_name(std::string_view a,
-                                                        std::string_view b) noexcept {
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool same_name(std::string_view a,
+                                                                  std::string_view b) noexcept {
     std::size_t left = a.size();
     if (left != b.size()) return false;
     // Names of one cluster mostly differ in their last letters, so the comparison runs backwards.
@@ -33,7 +33,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 }
 
 /// Assigns a name to a string that usually holds a name of the same length already.
-[[gnu::always_inline]] inline void copy_name(std::string& to, const std::string& name) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline void copy_name(std::string& to, const std::string& name) {
     std::size_t left = name.size();
     if (left != to.size()) return void(to = name);
     char* const a = to.data();

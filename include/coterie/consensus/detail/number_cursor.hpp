@@ -23,12 +23,12 @@ class write_cursor {
 public:
     explicit write_cursor(std::byte* buffer) noexcept : begin_(buffer), at_(buffer) {}
 
-    [[gnu::always_inline]] void varint(std::uint64_t value) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void varint(std::uint64_t value) noexcept {
         for (; value >= 0x80; value >>= 7) *at_++ = static_cast<std::byte>(value | 0x80);
         *at_++ = static_cast<std::byte>(value);
     }
     template <coterie::detail::wire_word T>
-    [[gnu::always_inline]] void fixed(T value) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void fixed(T value) noexcept {
         coterie::detail::store<std::endian::little>(value, at_);
         at_ += sizeof(T);
     }
@@ -42,9 +42,11 @@ private:
 /// Reads numbers as a `reader` does. Requires: nothing else uses the reader before `finish` has returned it.
 class read_cursor {
 public:
-    [[gnu::always_inline]] explicit read_cursor(reader& r) noexcept : r_(&r) { restart(); }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] explicit read_cursor(reader& r) noexcept : r_(&r) {
+        restart();
+    }
 
-    [[gnu::always_inline]] std::uint64_t varint() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t varint() noexcept {
         const std::byte* at = at_;
         if (at != end_) [[likely]] {
             auto value = std::to_integer<std::uint64_t>(*at++);
@@ -65,24 +67,26 @@ public:
         return by_reader([](reader& r) { return r.varint(); });
     }
     template <coterie::detail::wire_word T>
-    [[gnu::always_inline]] T fixed() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] T fixed() noexcept {
         if (remaining() < sizeof(T)) [[unlikely]]
             return by_reader([](reader& r) { return r.fixed<T>(); });
         advance(at_ + sizeof(T));
         return coterie::detail::load<T, std::endian::little>(last_);
     }
-    [[gnu::always_inline]] std::size_t count(std::size_t min_size) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t count(std::size_t min_size) noexcept {
         const std::uint64_t number = varint();
         if (number == 0) return 0;
         if (number > r_->limits().max_elements) return fail(decode_errc::limit_exceeded), 0;
         if (number > remaining() / min_size) return fail(decode_errc::truncated), 0;
         return static_cast<std::size_t>(number);
     }
-    [[gnu::always_inline]] void fail(decode_errc code) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void fail(decode_errc code) noexcept {
         (void)by_reader([code](reader& r) { return r.fail(code), 0; });
     }
     /// Moves the reader to the position of the cursor, and returns it.
-    [[gnu::always_inline]] reader& finish() noexcept { return catch_up(*r_, last_, at_, end_); }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] reader& finish() noexcept {
+        return catch_up(*r_, last_, at_, end_);
+    }
 
 private:
     [[nodiscard]] std::size_t remaining() const noexcept {
@@ -92,14 +96,14 @@ private:
         last_ = at_;
         at_ = to;
     }
-    [[gnu::always_inline]] void restart() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void restart() noexcept {
         last_ = at_ = r_->read_since(r_->offset()).data();
         end_ = r_->ok() ? at_ + r_->remaining() : at_;
     }
     // The last value is read by itself, because an error that the caller reports has the offset of that value.
-    [[gnu::always_inline]] static reader& catch_up(reader& r, const std::byte* last,
-                                                   const std::byte* at,
-                                                   const std::byte* end) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static reader& catch_up(reader& r, const std::byte* last,
+                                                             const std::byte* at,
+                                                             const std::byte* end) noexcept {
         if (last == at) return r;
         (void)r.raw(r.remaining() - static_cast<std::size_t>(end - last));
         (void)r.raw(static_cast<std::size_t>(at - last));
@@ -112,7 +116,8 @@ private:
         return read(catch_up(r, last, at, end));
     }
     template <class Read>
-    [[gnu::always_inline]] std::invoke_result_t<Read, reader&> by_reader(Read read) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::invoke_result_t<Read, reader&> by_reader(
+        Read read) noexcept {
         const auto value = read_at(*r_, last_, at_, end_, read);
         restart();
         return value;

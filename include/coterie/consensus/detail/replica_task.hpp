@@ -51,7 +51,7 @@ template <class R>
 struct replica_tasks {
     replica_tasks() = default;
     replica_tasks(const replica_tasks& /*other*/) noexcept {}
-    replica_tasks(replica_tasks&& other) noexcept : all(std::exchange(other.all, {})) {}
+    replica_tasks(replica_tasks&& other) noexcept : all(std::move(other.all)) {}
     replica_tasks& operator=(replica_tasks other) noexcept {
         all.swap(other.all);
         return *this;

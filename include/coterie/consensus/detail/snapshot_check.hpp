@@ -16,6 +16,7 @@
 
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 
 // <thread> would add 5,000 lines to each user of Raft. These C libraries have threads without a flag for the linker.
@@ -41,24 +42,25 @@ public:
     snapshot_check(const snapshot_check& /*other*/) noexcept {}
     snapshot_check(snapshot_check&& other) noexcept : job_(std::exchange(other.job_, {})) {}
     snapshot_check& operator=(snapshot_check other) noexcept {
-        job_.swap(other.job_);
+        std::swap(job_, other.job_);
         return *this;
     }
     ~snapshot_check() {
-        if (is_in_flight()) wait(job_.front());
+        if (is_in_flight()) wait(*job_);
     }
 
-    [[nodiscard]] bool is_in_flight() const noexcept { return !job_.empty(); }
+    [[nodiscard]] bool is_in_flight() const noexcept { return job_.has_value(); }
     /// Returns when to call `finish`.
     [[nodiscard]] steady_time due_at() const noexcept {
-        return is_in_flight() ? job_.front().due_at : steady_time::max();
+        return is_in_flight() ? job_->due_at : steady_time::max();
     }
 
     /// Takes the state after the last applied entry. Where no thread can be started, it decodes at once. Requires: no
     /// check is in flight.
     template <class Raft>
     void begin(const Raft& raft, std::vector<std::byte> state, decoder decodes, steady_time now) {
-        job& j = job_.emplace_back();
+        job_ = coterie::detail::boxed<job>(std::in_place);
+        job& j = *job_;
         j.due_at = saturating_add(now, time_per_byte * static_cast<std::int64_t>(state.size()));
         j.snapshot = raft.snapshot_of_applied(std::move(state));
         j.decodes = decodes;
@@ -68,8 +70,8 @@ public:
     template <class Raft>
     [[nodiscard]] bool finish(Raft& raft, steady_time now, typename Raft::output& out) {
         if (!is_in_flight()) return true;
-        std::vector<job> taken = std::exchange(job_, {});
-        job& j = taken.front();
+        coterie::detail::boxed<job> taken = std::exchange(job_, {});
+        job& j = *taken;
         wait(j);
         // A leader's snapshot may have overtaken it.
         if (j.is_decoded && j.snapshot.index >= raft.log().first())
@@ -121,7 +123,7 @@ private:
     static void wait(const job& /*j*/) noexcept {}
 #endif
 
-    std::vector<job> job_;  // It holds none or one, whose address the thread has.
+    coterie::detail::boxed<job> job_;  // The thread has its address.
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

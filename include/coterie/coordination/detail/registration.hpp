@@ -80,7 +80,9 @@ private:
     bool is_done_ = false;
 };
 
-inline void registration_task::take(const session_result& r, const task_context& c) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void registration_task::take(const session_result& r, const task_context& c) {
     const store_errc error = r.answer.error;
     const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
     if (r.what == request_kind::grant) {
@@ -101,5 +103,7 @@ inline void registration_task::take(const session_result& r, const task_context&
     else
         c.tell({.what = client_event::committed, .revision = modified_});
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail

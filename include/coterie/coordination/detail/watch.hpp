@@ -61,7 +61,7 @@ public:
     [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
 
 private:
-    using fingerprints = std::map<std::string, std::uint64_t>;
+    using fingerprints = std::map<std::string, std::uint64_t, std::less<>>;
 
     void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
     void poll(const task_context& c) const {

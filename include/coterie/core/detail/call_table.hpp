@@ -50,7 +50,7 @@ public:
 
 class call_table {
 public:
-    call_table(host& on, any_hosted& owner) noexcept : host_(&on), owner_(&owner) {}
+    call_table(host& on, any_hosted& owner) noexcept;
 
     /// Takes a call that `new` has made, and begins it. A call without a deadline is of a form that b52dca7c released: only
     /// its protocol bounds those. Requires: it is called within `hosted::call`.

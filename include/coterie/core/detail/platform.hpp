@@ -34,10 +34,17 @@
 #else
 #define COTERIE_DETAIL_DECL inline
 #endif
-#if defined(COTERIE_SEPARATE_COMPILATION) && !defined(COTERIE_IMPLEMENTATION)
+#if defined(COTERIE_SEPARATE_COMPILATION) && !defined(COTERIE_DETAIL_COMPILED_UNIT)
 #define COTERIE_DETAIL_DEFINITIONS 0
 #else
 #define COTERIE_DETAIL_DEFINITIONS 1
+#endif
+
+// This attribute forces inlining. In an unoptimised build that would only compile the same code again for each call.
+#if defined(__GNUC__) && defined(__OPTIMIZE__)
+#define COTERIE_DETAIL_ALWAYS_INLINE gnu::always_inline
+#else
+#define COTERIE_DETAIL_ALWAYS_INLINE
 #endif
 
 // COTERIE_PORTABLE_POSIX makes Linux take the paths of other POSIX systems. Define it for the whole program.

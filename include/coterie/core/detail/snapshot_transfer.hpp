@@ -193,10 +193,17 @@ template <class BytesFrom>
 }
 
 /// Adds a part to a state that arrives in memory.
-inline void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
-                     std::uint64_t offset) {
+COTERIE_DETAIL_DECL void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
+                                  std::uint64_t offset);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
+                                  std::uint64_t offset) {
     const std::span<const std::byte> fresh = new_bytes_of(part, offset, state.size());
-    state.insert(state.end(), fresh.begin(), fresh.end());
+    state.insert(state.end(), fresh.data(), fresh.data() + fresh.size());
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

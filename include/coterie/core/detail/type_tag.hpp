@@ -26,10 +26,14 @@ struct type_tag {
 template <class T>
 inline constexpr type_tag tag_of{text_with_name_of<T>()};
 
-/// Whether a tag is that of T. A shared object may have its own copy of the tag, so the names are compared as well.
+/// A shared object may have its own copy of a tag, so the names are compared as well.
+[[nodiscard]] inline bool is_same_type(const type_tag& a, const type_tag& b) noexcept {
+    return &a == &b || std::strcmp(a.name, b.name) == 0;
+}
+
 template <class T>
 [[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
-    return &tag == &tag_of<T> || std::strcmp(tag.name, tag_of<T>.name) == 0;
+    return is_same_type(tag, tag_of<T>);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

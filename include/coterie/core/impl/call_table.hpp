@@ -21,7 +21,12 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL call_table::call_table(host& on, any_hosted& owner) noexcept
+    : host_(&on), owner_(&owner) {}
+
+COTERIE_DETAIL_DECL call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
     const std::uint64_t serial = ++host_->last_call_;
     taken_call taken =
         waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
@@ -46,7 +51,7 @@ inline call_id call_table::begin(any_call* call, std::optional<steady_time> dead
     return *awaited;
 }
 
-inline void call_table::wait(taken_call taken, call_id awaited) {
+COTERIE_DETAIL_DECL void call_table::wait(taken_call taken, call_id awaited) {
     const call_id id{awaited.series, awaited.number, taken.key().serial};
     if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
     entry& e = taken.mapped();
@@ -62,7 +67,7 @@ inline void call_table::wait(taken_call taken, call_id awaited) {
     waiting_.insert(std::move(taken));
 }
 
-inline bool call_table::respond(const responses& to, const void* event) {
+COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* event) {
     const auto series = static_cast<std::uint8_t>(to.series);
     // Callbacks may begin calls, and this event is no response to those.
     const std::uint64_t last_serial = host_->last_call_;
@@ -90,7 +95,7 @@ inline bool call_table::respond(const responses& to, const void* event) {
     return is_taken && !to.is_shared;
 }
 
-inline void call_table::on_timer(call_id id) {
+COTERIE_DETAIL_DECL void call_table::on_timer(call_id id) {
     // The call stays in the table until the protocol has responded. If that throws, `stop` finds it there.
     const auto at = waiting_.find(id);
     if (at == waiting_.end()) return;
@@ -106,7 +111,7 @@ inline void call_table::on_timer(call_id id) {
     if (!taken.empty()) complete(std::move(taken));
 }
 
-inline bool call_table::cancel(call_id id) {
+COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
     const auto moved = moved_.find(id.serial);
     const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
     if (at == waiting_.end() || at->second.call == nullptr) return false;
@@ -116,7 +121,7 @@ inline bool call_table::cancel(call_id id) {
     return true;
 }
 
-inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
+COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
     const call_id id = at->first;
     const abandoned outcome = at->second.call->abandon();
     at->second.call->fail(why, outcome != abandoned::never_sent, {});
@@ -126,42 +131,44 @@ inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_ca
     return taken;
 }
 
-inline void call_table::stop() {
+COTERIE_DETAIL_DECL void call_table::stop() {
     for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
         taken_call taken = waiting_.extract(at);
         if (taken.mapped().call == nullptr) continue;
         taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
         deferred_.push_back(std::move(taken));
     }
-    if (beginnings > 0) return host_->defer_calls(*this, {});
+    if (beginnings > 0) return host_->defer_calls(*owner_, {});
     complete_deferred();
 }
 
-inline void call_table::drop_released_forms() noexcept {
+COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
     std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
     std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
 }
 
-inline void call_table::retire(taken_call& taken) {
+COTERIE_DETAIL_DECL void call_table::retire(taken_call& taken) {
     host_->cancel_timer(taken.mapped().timer);
     moved_.erase(taken.key().serial);
 }
 
-inline void call_table::complete(taken_call taken) {
+COTERIE_DETAIL_DECL void call_table::complete(taken_call taken) {
     if (beginnings > 0) return defer(std::move(taken), {});
     retire(taken);
     host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
 
-inline void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
+COTERIE_DETAIL_DECL void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
     retire(taken);
     deferred_.push_back(std::move(taken));
-    if (deferred_.size() == 1) host_->defer_calls(*this, delay);
+    if (deferred_.size() == 1) host_->defer_calls(*owner_, delay);
 }
 
-inline void call_table::complete_deferred() {
+COTERIE_DETAIL_DECL void call_table::complete_deferred() {
     for (const taken_call& taken : std::exchange(deferred_, {}))
         host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -14,7 +14,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
-inline void host::keep_exception() {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void host::keep_exception() {
     ++status_.exceptions;
 #ifdef __cpp_exceptions
     rethrow_later([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
@@ -22,41 +24,43 @@ inline void host::keep_exception() {
     if (has_log()) observer_->threw(nullptr, detail::current_exception_text());
 }
 
-inline void host::rethrow_later(callback<void()> rethrow) {
+COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
     thrown_.push_back(std::move(rethrow));
     arm();
 }
 
 // Only one exception can be in flight. The alarm is due at once while there are more.
-inline void host::rethrow_next() {
+COTERIE_DETAIL_DECL void host::rethrow_next() {
     callback<void()> rethrow = std::move(thrown_.front());
     thrown_.erase(thrown_.begin());
     arm();
     rethrow();
 }
 
-inline void host::refuse_calls(std::string reason) {
+COTERIE_DETAIL_DECL void host::refuse_calls(std::string reason) {
     if (!is_halted_) stop_reason_ = std::move(reason);
 }
 
-inline void host::halt(std::string reason) {
+COTERIE_DETAIL_DECL void host::halt(std::string reason) {
     refuse_calls(std::move(reason));
     if (std::exchange(is_halted_, true)) return;
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
     arm();
 }
 
-inline void host::halt_on_failure(std::string reason) {
+COTERIE_DETAIL_DECL void host::halt_on_failure(std::string reason) {
     failure_ = reason;
     halt(std::move(reason));
 }
 
-inline void host::halt_in_destructor() {
+COTERIE_DETAIL_DECL void host::halt_in_destructor() {
     for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
     if (is_halted_)
         complete_deferred_calls();
     else
         halt("the host was destroyed");
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

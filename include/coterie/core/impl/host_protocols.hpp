@@ -25,53 +25,10 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
-inline host_status host::status() const noexcept {
-    host_status all = status_;
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_;
-            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
-            all.is_disk_full = true;
-    return all;
-}
-
-inline std::string host::storage_problem() const {
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
-    return {};
-}
-
-inline std::string host::status_text() const {
-    std::string text = "host ";
-    status().append_to(text);
-    append_status(text);
-    for (const detail::any_hosted* p : protocols_) {
-        ((text += '\n') += p->name_) += ' ';
-        p->append_status(text);
-    }
-    return text;
-}
-
-inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
-    const auto less = [](std::size_t limit, std::size_t header) {
-        return limit < header ? 0 : limit - header;
-    };
-    host_traits told = traits();
-    told.limits.written_by = wire_release::commit_ec43dc4;  // `receive` decodes so.
-    // A packet begins with the name, its length and two versions. A record begins with one version.
-    told.max_message = less(told.max_message, protocol_name.size() + 3);
-    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
-    told.node = name_;
-    told.has_storage = log != nullptr;
-    return told;
-}
-
 template <hostable_protocol P>
 expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     assert_own_thread();
-    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
-        return unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
-    if (find_any(protocol_name) != nullptr)
-        return unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
+    if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
     group_commit* log = nullptr;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
@@ -83,8 +40,7 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
         }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
-        host_traits told = traits_for(protocol_name, log);
-        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
+        const host_traits told = traits_for(protocol_name, log, detail::tag_of<P>);
         detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
     }
     auto* const added = detail::on_exception(
@@ -93,19 +49,14 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {
         // The log holds its directory, so an exception must not leave it open.
-        auto recovered =
-            detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
-        if (!recovered.has_value()) {
+        auto bad = detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
+        if (bad.has_value()) {
             delete added;
-            return unexpected(std::move(recovered.error()));
+            return unexpected(*std::move(bad));
         }
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
-    added->turn_ = {steady_time::min(), protocols_.size()};
-    protocols_.push_back(added);
-    names_.emplace(added->name_, added);
-    deadlines_.emplace(added->turn_, added);
-    arm();
+    adopt(added);
     return added;
 }
 
@@ -123,13 +74,84 @@ bool host::runs(std::string_view protocol_name) const {
     return found != nullptr && detail::is_tag_of<P>(*found->type_);
 }
 
-inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
-    const auto found = names_.find(protocol_name);
-    return found == names_.end() ? nullptr : found->second;
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host::host(std::string name, std::uint64_t boot, rng random)
+    : name_(std::move(name)), boot_(boot), random_(random) {}
+
+COTERIE_DETAIL_DECL host::~host() {
+    end_protocols();
+    delete observer_;
 }
 
-inline void host::end_protocols() noexcept {
-    names_.clear();
+COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
+    std::string_view protocol_name) const {
+    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
+        return host_error{host_errc::bad_name, std::string(protocol_name)};
+    if (find_any(protocol_name) != nullptr)
+        return host_error{host_errc::name_taken, std::string(protocol_name)};
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
+    p->turn_ = {steady_time::min(), protocols_.size()};
+    protocols_.push_back(p);
+    places_[p->name_] = p->turn_.second;
+    deadlines_.emplace(p->turn_, p);
+    arm();
+}
+
+COTERIE_DETAIL_DECL host_status host::status() const noexcept {
+    host_status all = status_;
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_;
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
+            all.is_disk_full = true;
+    return all;
+}
+
+COTERIE_DETAIL_DECL std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
+}
+
+COTERIE_DETAIL_DECL std::string host::status_text() const {
+    std::string text = "host ";
+    status().append_to(text);
+    append_status(text);
+    for (const detail::any_hosted* p : protocols_) {
+        ((text += '\n') += p->name_) += ' ';
+        p->append_status(text);
+    }
+    return text;
+}
+
+COTERIE_DETAIL_DECL host_traits host::traits_for(std::string_view protocol_name, group_commit* log,
+                                                 const detail::type_tag& type) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;  // `receive` decodes so.
+    // A packet begins with the name, its length and two versions. A record begins with one version.
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    told.node = name_;
+    told.has_storage = log != nullptr;
+    for (const detail::any_hosted* other : protocols_)
+        told.instance += detail::is_same_type(type, *other->type_);
+    return told;
+}
+
+COTERIE_DETAIL_DECL detail::any_hosted* host::find_any(
+    std::string_view protocol_name) const noexcept {
+    const auto found = places_.find(protocol_name);
+    return found == places_.end() ? nullptr : protocols_[found->second];
+}
+
+COTERIE_DETAIL_DECL void host::end_protocols() noexcept {
+    places_.clear();
     deadlines_.clear();
     deferring_.clear();
     for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
@@ -137,16 +159,18 @@ inline void host::end_protocols() noexcept {
     std::exchange(timers_, {});
 }
 
-inline bool host::is_durable() const noexcept {
+COTERIE_DETAIL_DECL bool host::is_durable() const noexcept {
     for (const detail::any_hosted* p : protocols_)
         if (p->log_ != nullptr && !p->log_->is_idle()) return false;
     return true;
 }
 
-inline bool host::is_flushed() const {
+COTERIE_DETAIL_DECL bool host::is_flushed() const {
     for (const detail::any_hosted* p : protocols_)
         if (!p->is_flushed()) return false;
     return true;
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -19,7 +19,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
-inline host_timer host::set_timer(steady_time when, callback<void()> f) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host_timer host::set_timer(steady_time when, callback<void()> f) {
     assert_own_thread();
     const host_timer timer{when, ++last_timer_};
     // Timeouts of one length come in order, and then the hint saves the search.
@@ -34,7 +36,7 @@ inline host_timer host::set_timer(steady_time when, callback<void()> f) {
     return timer;
 }
 
-inline bool host::cancel_timer(host_timer timer) {
+COTERIE_DETAIL_DECL bool host::cancel_timer(host_timer timer) {
     if (timer.serial == 0) return false;
     assert_own_thread();
     const auto at = timers_.find(timer);
@@ -46,12 +48,12 @@ inline bool host::cancel_timer(host_timer timer) {
 }
 
 // The next timer reuses the node, so that one which repeats or moves allocates nothing.
-inline callback<void()> host::take_timer(timer_map::iterator at) {
+COTERIE_DETAIL_DECL callback<void()> host::take_timer(timer_map::iterator at) {
     spare_timer_ = timers_.extract(at);
     return std::move(spare_timer_.mapped());
 }
 
-inline void host::on_alarm() {
+COTERIE_DETAIL_DECL void host::on_alarm() {
     assert_own_thread();
     const steady_time time = now();
     alarm_.reset();
@@ -64,7 +66,7 @@ inline void host::on_alarm() {
 }
 
 // What these timers set for now comes with the next alarm, so that nothing else waits for ever.
-inline void host::run_timers(steady_time time) {
+COTERIE_DETAIL_DECL void host::run_timers(steady_time time) {
     std::size_t due = 0;
     for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
     for (; due > 0 && !is_halted_; --due) {
@@ -73,7 +75,7 @@ inline void host::run_timers(steady_time time) {
     }
 }
 
-inline void host::wake_protocols(steady_time time) {
+COTERIE_DETAIL_DECL void host::wake_protocols(steady_time time) {
     due_.clear();
     for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
         due_.push_back(at->second);
@@ -81,18 +83,18 @@ inline void host::wake_protocols(steady_time time) {
         if (!is_halted_) p->wake();
 }
 
-inline void host::defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay) {
-    deferring_.push_back(&calls);
+COTERIE_DETAIL_DECL void host::defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay) {
+    deferring_.push_back(&p);
     deferred_until_ = std::min(deferred_until_, saturating_add(now(), delay));
     arm();
 }
 
-inline void host::complete_deferred_calls() {
+COTERIE_DETAIL_DECL void host::complete_deferred_calls() {
     deferred_until_ = steady_time::max();
-    for (detail::call_table* calls : std::exchange(deferring_, {})) calls->complete_deferred();
+    for (detail::any_hosted* p : std::exchange(deferring_, {})) p->calls_.complete_deferred();
 }
 
-inline void host::schedule(detail::any_hosted& p) {
+COTERIE_DETAIL_DECL void host::schedule(detail::any_hosted& p) {
     const steady_time due = p.next_deadline().value_or(steady_time::max());
     if (due == p.turn_.first || deadlines_.empty()) return;
     auto entry = deadlines_.extract(p.turn_);
@@ -100,7 +102,7 @@ inline void host::schedule(detail::any_hosted& p) {
     deadlines_.insert(std::move(entry));
 }
 
-inline void host::arm() {
+COTERIE_DETAIL_DECL void host::arm() {
     steady_time due = thrown_.empty() ? deferred_until_ : now();
     if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
     if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
@@ -109,5 +111,7 @@ inline void host::arm() {
     alarm_ = next;
     set_alarm(next);
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -124,12 +124,20 @@ call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Don
 
 inline steady_time detail::any_hosted::now() const { return host_->now(); }
 
-inline bool detail::any_hosted::cancel(call_id id) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL detail::any_hosted::any_hosted(host& on, std::string name,
+                                                   const type_tag* type) noexcept
+    : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+
+COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() { delete log_; }
+
+COTERIE_DETAIL_DECL bool detail::any_hosted::cancel(call_id id) {
     host_->assert_own_thread();
     return calls_.cancel(id);
 }
 
-inline void detail::any_hosted::tear() {
+COTERIE_DETAIL_DECL void detail::any_hosted::tear() {
     is_torn_ = true;
     if (host_->is_halted_) return;
     const std::string what = current_exception_text();
@@ -137,5 +145,7 @@ inline void detail::any_hosted::tear() {
     host_->halt_on_failure("an exception has left the state of " + name_ + " unknown: " + what);
     host_->on_protocol_failure();
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

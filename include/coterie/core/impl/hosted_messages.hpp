@@ -4,6 +4,7 @@
 // How a host encodes and decodes the messages of its protocols, and agrees on their versions. core/host.hpp includes this
 // header.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -23,41 +24,6 @@
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
-
-inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
-                          const decode_limits& limits) {
-    if (is_halted_) return true;
-    decode_limits named = limits;
-    named.written_by = wire_release::commit_ec43dc4;  // 6e15778 had no host.
-    reader r(packet, named);
-    const std::string_view protocol_name = r.string();
-    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
-    if (p == nullptr) {
-        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
-        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
-                 from);
-    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
-                                      p->held() > max_waiting_answers)) {
-        ++status_.overloaded;
-        log_drop(p, detail::host_drop::overloaded, from);
-        return false;
-    } else {
-        p->receive(from, via, r);
-    }
-    return true;
-}
-
-inline void host::meet(const std::string& peer) {
-    if (is_halted_) return;
-    if (has_log()) observer_->met(peer);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
-    run_guarded([&] { peer_handler_(peer); });
-}
-
-inline void host::change_stream(const std::string& peer, stream_state state) {
-    if (has_log()) observer_->stream_changed(peer, state);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
-}
 
 template <hostable_protocol P>
 void hosted<P>::receive(const std::string& from, channel via, reader& r) {
@@ -108,22 +74,16 @@ void hosted<P>::refuse_version(const std::string& from, channel via) {
 
 template <hostable_protocol P>
 std::uint8_t hosted<P>::version_for(const std::string& peer) const {
-    if constexpr (codec_type::oldest < codec_type::newest) {
-        if (const auto known = versions_.find(peer); known != versions_.end()) return known->second;
-    }
+    if constexpr (codec_type::oldest < codec_type::newest)
+        return version_of_peer(peer, codec_type::oldest);
     return codec_type::oldest;
 }
 
 template <hostable_protocol P>
 void hosted<P>::remember_version(const std::string& peer, std::uint8_t newest) {
-    if constexpr (codec_type::oldest < codec_type::newest) {
-        if (newest <= codec_type::oldest) {
-            versions_.erase(peer);
-        } else {
-            if (versions_.size() >= most_versions) versions_.clear();
-            versions_[peer] = newest < codec_type::newest ? newest : codec_type::newest;
-        }
-    }
+    if constexpr (codec_type::oldest < codec_type::newest)
+        set_version_of_peer(peer, std::min(newest, std::uint8_t{codec_type::newest}),
+                            codec_type::oldest);
 }
 
 template <hostable_protocol P>
@@ -151,5 +111,62 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
     ++host_->status_.sent;
     host_->transmit(m.to, m.via, packet_, label);
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
+                                       std::span<const std::byte> packet,
+                                       const decode_limits& limits) {
+    if (is_halted_) return true;
+    decode_limits named = limits;
+    named.written_by = wire_release::commit_ec43dc4;  // 6e15778 had no host.
+    reader r(packet, named);
+    const std::string_view protocol_name = r.string();
+    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
+    if (p == nullptr) {
+        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
+        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
+                 from);
+    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
+                                      p->held() > max_waiting_answers)) {
+        ++status_.overloaded;
+        log_drop(p, detail::host_drop::overloaded, from);
+        return false;
+    } else {
+        p->receive(from, via, r);
+    }
+    return true;
+}
+
+COTERIE_DETAIL_DECL void host::meet(const std::string& peer) {
+    if (is_halted_) return;
+    if (has_log()) observer_->met(peer);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
+    run_guarded([&] { peer_handler_(peer); });
+}
+
+COTERIE_DETAIL_DECL void host::change_stream(const std::string& peer, stream_state state) {
+    if (has_log()) observer_->stream_changed(peer, state);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
+}
+
+COTERIE_DETAIL_DECL std::uint8_t detail::any_hosted::version_of_peer(const std::string& peer,
+                                                                     std::uint8_t oldest) const {
+    const auto known = versions_.find(peer);
+    return known == versions_.end() ? oldest : static_cast<std::uint8_t>(known->second);
+}
+
+COTERIE_DETAIL_DECL void detail::any_hosted::set_version_of_peer(const std::string& peer,
+                                                                 std::uint8_t version,
+                                                                 std::uint8_t oldest) {
+    if (version <= oldest) {
+        versions_.erase(peer);
+    } else {
+        if (versions_.size() >= most_versions) versions_.clear();
+        versions_[peer] = version;
+    }
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

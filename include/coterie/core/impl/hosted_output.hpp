@@ -41,7 +41,7 @@ void release(std::vector<T>& held, persist_token durable, Use use) {
             held[kept - 1] = std::move(held[i]);
         }
     }
-    held.erase(held.begin() + static_cast<std::ptrdiff_t>(kept), held.end());
+    while (held.size() > kept) held.pop_back();
 }
 
 }  // namespace detail

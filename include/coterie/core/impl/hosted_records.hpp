@@ -17,6 +17,7 @@
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/hosted.hpp>
+#include <coterie/core/protocol.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/versioned_codec.hpp>
@@ -24,56 +25,46 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
+namespace detail {
+
+template <class Error>
+std::string refusal_of(std::string what, const Error& error) {
+    error.append_to(what);
+    return what;
+}
+
+}  // namespace detail
+
 template <hostable_protocol P>
-expected<void, host_error> hosted<P>::recover() {
-    if (log_ == nullptr) return {};
-    any_record_log& log = log_->log();
-    const auto refuse = [](std::string what, const auto& error) {
-        error.append_to(what += ": ");
-        return unexpected(host_error{host_errc::bad_record, std::move(what)});
-    };
-    if (log.covered() > 0) {
-        const auto bytes = log.read_snapshot();
-        if (!bytes.has_value()) return unexpected(storage_error(bytes.error()));
-        reader r(*bytes, detail::own_limits);
+std::optional<host_error> hosted<P>::recover() {
+    if (log_ == nullptr) return std::nullopt;
+    const auto restore = [this](persist_token covered, reader& r) -> std::optional<std::string> {
         const auto found = decode_version<typename P::snapshot>(r);
-        if (!found.has_value()) return refuse("snapshot", found.error());
-        if (!r.finish()) return refuse("snapshot", r.error());
-        if constexpr (requires { protocol_.try_restore(log.covered(), *found); }) {
-            const auto restored = protocol_.try_restore(log.covered(), *found);
-            if (!restored.has_value()) return refuse("state in the snapshot", restored.error());
+        if (!found.has_value()) return detail::refusal_of("snapshot: ", found.error());
+        if (!r.finish()) return detail::refusal_of("snapshot: ", r.error());
+        if constexpr (requires { protocol_.try_restore(covered, *found); }) {
+            const auto restored = protocol_.try_restore(covered, *found);
+            if (restored.has_value()) return std::nullopt;
+            return detail::refusal_of("state in the snapshot: ", restored.error());
         } else {
-            auto why = detail::failure_of("restore", [&]() -> decltype(auto) {
-                return protocol_.restore(log.covered(), *found);
-            });
-            if (why) return unexpected(host_error{host_errc::bad_record, *std::move(why)});
+            return detail::failure_of(
+                "restore", [&]() -> decltype(auto) { return protocol_.restore(covered, *found); });
         }
-    }
-    std::optional<host_error> bad;
-    const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
-        reader r(record, detail::own_limits);
+    };
+    const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
         const auto found = decode_version<typename P::record>(r);
-        if (!found.has_value() || !r.finish()) {
-            const decode_error why = found.has_value() ? r.error() : found.error();
-            bad = refuse("record " + std::to_string(number), why).error();
-            return false;
-        }
-        const auto why = detail::failure_of(
+        if (!found.has_value()) return detail::refusal_of("", found.error());
+        if (!r.finish()) return detail::refusal_of("", r.error());
+        return detail::failure_of(
             "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
-        if (why) bad = {host_errc::bad_record, "record " + std::to_string(number) + ": " + *why};
-        return !why;
-    });
-    if (bad.has_value()) return unexpected(*std::move(bad));
-    if (!read.has_value()) return unexpected(storage_error(read.error()));
+    };
+    if (auto bad = read_log(restore, replay)) return bad;
     if constexpr (requires { protocol_.storage_problem(); }) {
         if (std::string why = protocol_.storage_problem(); !why.empty())
-            return unexpected(host_error{host_errc::storage, std::move(why)});
+            return host_error{host_errc::storage, std::move(why)};
     }
     // The repair comes last, so that the files of a later program stay as they are.
-    if (const auto repaired = log.repair(); !repaired.has_value())
-        return unexpected(storage_error(repaired.error()));
-    durable_ = log.next() - 1;
-    return {};
+    return repair_log();
 }
 
 // After each call, since a snapshot comes after the records of its own call, and before those of the next one.
@@ -100,20 +91,52 @@ void hosted<P>::persist() {
     }
 }
 
-inline void host::store(detail::any_hosted& p) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::read_log(loader restore,
+                                                                           loader replay) {
+    any_record_log& log = log_->log();
+    if (log.covered() > 0) {
+        const auto bytes = log.read_snapshot();
+        if (!bytes.has_value()) return storage_error(bytes.error());
+        reader r(*bytes, own_limits);
+        if (const auto why = restore(log.covered(), r))
+            return host_error{host_errc::bad_record, *why};
+    }
+    std::string bad;
+    const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
+        reader r(record, own_limits);
+        if (const auto why = replay(number, r))
+            bad = "record " + std::to_string(number) + ": " + *why;
+        return bad.empty();
+    });
+    if (!bad.empty()) return host_error{host_errc::bad_record, std::move(bad)};
+    if (!read.has_value()) return storage_error(read.error());
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::repair_log() {
+    any_record_log& log = log_->log();
+    if (const auto repaired = log.repair(); !repaired.has_value())
+        return storage_error(repaired.error());
+    durable_ = log.next() - 1;
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL void host::store(detail::any_hosted& p) {
     if (is_halted_ || !p.log_->can_begin()) return;
     p.log_->begin();
     write(p);
 }
 
-inline void host::write(detail::any_hosted& p) {
+COTERIE_DETAIL_DECL void host::write(detail::any_hosted& p) {
     write_group(*p.log_, [this, &p](const auto& result) {
         if (!is_halted_) finish_store(p, result);
     });
 }
 
-inline void host::finish_store(detail::any_hosted& p,
-                               const expected<void, record_log_error>& result) {
+COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
+                                            const expected<void, record_log_error>& result) {
     if (has_log() && (p.problem_.has_value() || !result.has_value()))
         observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
@@ -130,5 +153,7 @@ inline void host::finish_store(detail::any_hosted& p,
     store(p);
     p.persisted(durable);
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -55,9 +55,7 @@ public:
     void push(steady_time when, event e) { queue_.push(when, e); }
 
     /// Nothing more happens to what is destroyed.
-    void forget(const event_target& target) {
-        queue_.erase_if([&target](const event& e) { return e.target == &target; });
-    }
+    void forget(const event_target& target);
 
     /// Whether there is one to come by that time.
     [[nodiscard]] bool has_one_until(steady_time when) const noexcept {
@@ -78,12 +76,7 @@ public:
         return true;
     }
     /// Says on stderr that a program has survived an exception, and calls `rethrow()` at the end of a step.
-    void pass_on(std::string_view whose, callback<void()> rethrow) {
-        tell_exception(whose);
-        survived_.push_back(std::move(rethrow));
-        // A step ends with one exception at most, so each gets a step of its own.
-        push(now_, {&idle_, 0});
-    }
+    void pass_on(std::string_view whose, callback<void()> rethrow);
     /// Calls a part of a program, whose it is. Of an exception that comes out of it or of a task that it ended, says on
     /// stderr whose it is and when it was; then calls `end()`, and lets it go on.
     template <class F, class End>
@@ -118,11 +111,7 @@ public:
     }
 
     /// Records what happens to a node, or to none, and adds it to the hash.
-    void tell(trace::trace_kind kind, trace::node_id id, std::string_view text) {
-        observe(static_cast<std::uint64_t>(kind) << 32 | id);
-        for (const char c : text) observe(static_cast<unsigned char>(c));
-        if (recorder_ != nullptr) recorder_->record(now_, kind, id, trace::no_node, 0, text);
-    }
+    void tell(trace::trace_kind kind, trace::node_id id, std::string_view text);
 
     /// The number of a new message.
     [[nodiscard]] std::uint64_t next_message() noexcept { return ++messages_; }
@@ -134,20 +123,9 @@ private:
         void on_event(std::uint64_t /*token*/) override {}
     };
 
-    void rethrow_next() {
-        callback<void()> rethrow = std::move(survived_.front());
-        survived_.erase(survived_.begin());
-        rethrow();
-    }
+    void rethrow_next();
 
-    void tell_exception(std::string_view whose) const {
-        std::string text = "exception out of ";
-        text += whose;
-        text += " at ";
-        append_duration(text, now_.time_since_epoch());
-        std::fprintf(stderr, "%s, seed %llu\n", text.c_str(),
-                     static_cast<unsigned long long>(seed_));
-    }
+    void tell_exception(std::string_view whose) const;
 
     std::uint64_t seed_;
     steady_time now_;
@@ -161,5 +139,41 @@ private:
     std::vector<callback<void()>> survived_;
     idle_target idle_;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void world_events::forget(const event_target& target) {
+    queue_.erase_if([&target](const event& e) { return e.target == &target; });
+}
+
+COTERIE_DETAIL_DECL void world_events::pass_on(std::string_view whose, callback<void()> rethrow) {
+    tell_exception(whose);
+    survived_.push_back(std::move(rethrow));
+    // A step ends with one exception at most, so each gets a step of its own.
+    push(now_, {&idle_, 0});
+}
+
+COTERIE_DETAIL_DECL void world_events::tell(trace::trace_kind kind, trace::node_id id,
+                                            std::string_view text) {
+    observe(static_cast<std::uint64_t>(kind) << 32 | id);
+    for (const char c : text) observe(static_cast<unsigned char>(c));
+    if (recorder_ != nullptr) recorder_->record(now_, kind, id, trace::no_node, 0, text);
+}
+
+COTERIE_DETAIL_DECL void world_events::rethrow_next() {
+    callback<void()> rethrow = std::move(survived_.front());
+    survived_.erase(survived_.begin());
+    rethrow();
+}
+
+COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) const {
+    std::string text = "exception out of ";
+    text += whose;
+    text += " at ";
+    append_duration(text, now_.time_since_epoch());
+    std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail

@@ -13,6 +13,7 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
@@ -185,21 +186,6 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
     }
 }
 
-// Nothing is known of what it has.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
-    peer_progress& p = peers_[peer];
-    p = {.name = std::move(p.name),
-         .disk = p.disk,
-         .is_learner = p.is_learner,
-         .next = log_.next(),
-         .window = std::move(p.window),
-         .heard_at = now,
-         .reads_version_2 = p.reads_version_2};
-    p.window.clear();
-    acknowledged_[peer] = 0;
-}
-
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::forget_leader() noexcept {
     if (options_.leases || role_ != raft_role::follower) return;
@@ -232,5 +218,24 @@ bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     m.log_term = term_of(last_index());
     return true;
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+// Nothing is known of what it has.
+COTERIE_DETAIL_DECL void detail::raft_state::begin_progress(std::size_t peer, std::uint64_t next,
+                                                            steady_time now) {
+    peer_progress& p = peers_[peer];
+    p = {.name = std::move(p.name),
+         .disk = p.disk,
+         .is_learner = p.is_learner,
+         .next = next,
+         .window = std::move(p.window),
+         .heard_at = now,
+         .reads_version_2 = p.reads_version_2};
+    p.window.clear();
+    acknowledged_[peer] = 0;
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

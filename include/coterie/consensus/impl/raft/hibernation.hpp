@@ -13,23 +13,13 @@
 #include <cstddef>
 
 #include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
-    const auto has_all = [this](const peer_progress& p) {
-        return p.match == last_index() && (p.told == last_index() || p.name == identity_.name);
-    };
-    return options_.hibernate_after.count() > 0 &&
-           now >= saturating_add(active_at_, options_.hibernate_after) && has_applied_all() &&
-           reads_.empty() && successor_.empty() &&
-           std::all_of(peers_.begin(), peers_.end(), has_all);
-}
 
 // Whoever has offered it for a while, and has heard from all since then, says no more.
 template <replicable C, class E, class M>
@@ -40,7 +30,7 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
     if (agreed_.size() + 1 < peers_.size()) return;
     // No later tick would do what is left to do.
     change_by_itself(now, out);
-    if (offered_in_ == 0 || !may_hibernate(now)) return;
+    if (offered_in_ == 0 || !may_hibernate(last_index(), now)) return;
     is_hibernating_ = true;
     heartbeat_at_ = steady_time::max();
 }
@@ -67,5 +57,20 @@ void basic_raft<C, E, M>::wake_voters(output& out) {
         if (i != self_ && !peers_[i].is_learner)
             (void)send(peers_[i].name, raft_kind::pre_vote, out);
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool detail::raft_state::may_hibernate(std::uint64_t last,
+                                                           steady_time now) const noexcept {
+    const auto has_all = [&](const peer_progress& p) {
+        return p.match == last && (p.told == last || p.name == identity_.name);
+    };
+    return options_.hibernate_after.count() > 0 &&
+           now >= saturating_add(active_at_, options_.hibernate_after) && applied_ == last &&
+           reads_.empty() && successor_.empty() &&
+           std::all_of(peers_.begin(), peers_.end(), has_all);
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

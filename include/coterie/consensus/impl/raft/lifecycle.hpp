@@ -17,6 +17,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/names.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -29,27 +30,6 @@
 #include <coterie/core/random.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-template <replicable C, class E, class M>
-basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
-    : identity_(std::move(identity)),
-      options_(options),
-      random_(identity_.boot, "raft " + identity_.name) {
-    COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_name);
-    COTERIE_DETAIL_REQUIRE_VALID(options_);
-    // A follower adds margins to these limits. "No limit" must not wrap to a small one.
-    constexpr std::size_t most = ~std::size_t{0} / 2;
-    options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
-    options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::run_on(const host_traits& host) {
-    if (identity_.boot == 0) identity_.boot = host.boot;
-    // Groups that drew the same timeouts would all elect the same node.
-    random_ = rng(identity_.boot, "raft " + identity_.name, host.instance);
-    check_.run_on(host, options_);
-}
 
 // They hold between any two calls, whatever peers have sent.
 template <replicable C, class E, class M>
@@ -65,37 +45,8 @@ void basic_raft<C, E, M>::check_invariants() const noexcept {
 }
 
 template <replicable C, class E, class M>
-std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
-    std::size_t at = 0;
-    for (const peer_progress& p : peers_) {
-        if (detail::same_name(p.name, name)) return at;
-        ++at;
-    }
-    return nobody;
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::start(steady_time now, output& out) {
-    started_at_ = now;
-    start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
-                        last_token_)() |
-                    1;
-    // Responses to an earlier start of this node have other numbers. The high bit, which ec43dc4 never sets and sends back
-    // unread, tells a leader that this node reads version 2.
-    clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
-    last_read_ = (random_() ^ start_number_) >> 2;
-    // Until it has applied an entry that names others, also after a restart.
-    if (applied_ == 0 && !identity_.first_voters.empty()) {
-        std::vector<std::string> voters = identity_.first_voters;
-        std::sort(voters.begin(), voters.end());
-        voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
-        members_ = {.voters = std::move(voters),
-                    .election_rule = identity_.election_rule,
-                    .commit_rule = identity_.commit_rule};
-    }
-    // Nobody knows when this node has last made a promise.
-    if (last_token_ != 0)
-        promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+    note_start(now);
     // The disk may be a backup. Then later terms were used already, and equal terms would hide different entries.
     if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
     const bool is_new_disk = disk_ == 0;
@@ -170,16 +121,37 @@ std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-template <replicable C, class E, class M>
-raft_status basic_raft<C, E, M>::status() const {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL detail::raft_state::raft_state(raft_identity identity, raft_options options)
+    : identity_(std::move(identity)),
+      options_(options),
+      random_(identity_.boot, "raft " + identity_.name) {
+    COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_name);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+    // A follower adds margins to these limits. "No limit" must not wrap to a small one.
+    constexpr std::size_t most = ~std::size_t{0} / 2;
+    options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
+    options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::run_on(const host_traits& host) {
+    if (identity_.boot == 0) identity_.boot = host.boot;
+    // Groups that drew the same timeouts would all elect the same node.
+    random_ = rng(identity_.boot, "raft " + identity_.name, host.instance);
+    check_.run_on(host, options_);
+}
+
+COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
+                                                           std::uint64_t last) const {
     raft_status s{
         .role = role_,
         .term = term_,
         .leader = leader_,
         .committed = commit_,
         .applied = applied_,
-        .first = log_.first(),
-        .last = last_index(),
+        .first = first,
+        .last = last,
         .durable = durable_,
         .members = {},
         .uncommitted_bytes = waiting_bytes_,
@@ -205,12 +177,12 @@ raft_status basic_raft<C, E, M>::status() const {
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         if (i == self_) continue;
-        const std::uint64_t has = p.new_disk != 0 ? 0 : std::min(p.match, last_index());
+        const std::uint64_t has = p.new_disk != 0 ? 0 : std::min(p.match, last);
         s.followers.push_back({.node = p.name,
                                .state = p.state,
                                .is_learner = p.is_learner,
                                .matched = has,
-                               .lag = last_index() - has,
+                               .lag = last - has,
                                .silent_for = latest - p.heard_at});
         if (p.state != progress_state::snapshot) continue;
         const bool is_in_memory = p.transfer.next() != 0;
@@ -220,5 +192,37 @@ raft_status basic_raft<C, E, M>::status() const {
     }
     return s;
 }
+
+COTERIE_DETAIL_DECL void detail::raft_state::note_start(steady_time now) {
+    started_at_ = now;
+    start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
+                        last_token_)() |
+                    1;
+    // Responses to an earlier start of this node have other numbers. The high bit, which ec43dc4 never sets and sends back
+    // unread, tells a leader that this node reads version 2.
+    clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
+    last_read_ = (random_() ^ start_number_) >> 2;
+    // Until it has applied an entry that names others, also after a restart.
+    if (applied_ == 0 && !identity_.first_voters.empty()) {
+        std::vector<std::string> voters = identity_.first_voters;
+        std::sort(voters.begin(), voters.end());
+        voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
+        members_ = {.voters = std::move(voters),
+                    .election_rule = identity_.election_rule,
+                    .commit_rule = identity_.commit_rule};
+    }
+    // Nobody knows when this node has last made a promise.
+    if (last_token_ != 0)
+        promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+}
+
+COTERIE_DETAIL_DECL detail::raft_state::raft_state(const raft_state&) = default;
+COTERIE_DETAIL_DECL detail::raft_state::raft_state(raft_state&&) noexcept = default;
+COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(const raft_state&) = default;
+COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(raft_state&&) noexcept =
+    default;
+COTERIE_DETAIL_DECL detail::raft_state::~raft_state() = default;
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -18,6 +18,7 @@
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
@@ -34,30 +35,6 @@ template <replicable C, class E, class M>
 const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
     const bool has_applied_old = applied_ + 1 >= first_of_term_;
     return role_ == raft_role::leader && has_applied_old ? members_ : latest_members();
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::use_members(steady_time now) {
-    const configuration& members = counted_members();
-    update_members(peers_, members, std::max<std::uint64_t>(last_index(), 1), now);
-    self_ = find(identity_.name);
-    has_changed_members_ = true;
-    std::vector<std::string> names;
-    acknowledged_.clear();
-    for (const peer_progress& p : peers_) {
-        names.push_back(p.name);
-        acknowledged_.push_back(p.match);
-    }
-    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-        return members.is_voter(name) && detail::disk_number(members, name) == 0;
-    });
-    auto quorums = quorum_config::of(members, names);
-    COTERIE_ASSERT(quorums.has_value());
-    quorums_ = *std::move(quorums);
-    // Their numbers are others now.
-    proving_ = {};
-    lease_ = {};  // Those who have promised it may be no quorum after the next change.
-    granted_ = refused_ = {};
 }
 
 // The leader has applied a configuration, or several.
@@ -100,65 +77,6 @@ template <replicable C, class E, class M>
 const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
     const configuration* const later = members_from(applied_ + 1);
     return later == nullptr ? members_ : *later;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
-    const bool is_pending = applied_ < pending_change_;
-    if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
-    return {};
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_down(const std::string& name, steady_time now) const noexcept {
-    const std::size_t at = find(name);
-    if (at == nobody || at == self_) return at == nobody;
-    return peers_[at].new_disk != 0 ||
-           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
-}
-
-// A configuration without a responding quorum could not even commit the change that undoes it.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_time now) const
-    -> result<void> {
-    const auto stays = [&](const member_disk& d) {
-        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
-    };
-    if (!options_.checks_changes ||
-        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
-        return {};
-    // New voters of a joint state count together, once all have caught up. In any other set they are no help yet.
-    for (const std::vector<std::string>& voters :
-         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
-          detail::heard_among(next, next.outgoing)}) {
-        quorum::node_set kept, up, responding;
-        for (unsigned i = 0; i < voters.size(); ++i) {
-            const std::string& name = voters[i];
-            const bool is_new = next.disk_of(name) == nullptr;
-            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
-            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
-            if (!is_replaced || p->new_disk != 0) kept.insert(i);
-            if (is_replaced || (!is_new && is_down(name, now))) continue;
-            // A voter with a full disk still responds to heartbeats.
-            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
-            up.insert(i);
-            if (is_new || name == identity_.name ||
-                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
-                responding.insert(i);
-        }
-        const auto quorums = quorum_config::of({.voters = voters,
-                                                .election_rule = next.election_rule,
-                                                .commit_rule = next.commit_rule},
-                                               voters);
-        if (!quorums.has_value()) continue;
-        // A rule may need more voters to elect than to commit. Only a disk that is lost anyway may leave too few.
-        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
-            return unexpected(raft_errc::no_quorum);
-        if (!quorums->is_commit_quorum(responding)) return unexpected(raft_errc::change_pending);
-    }
-    return {};
 }
 
 template <replicable C, class E, class M>
@@ -224,17 +142,6 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
     if (known != members_) (void)append_members(std::move(known), now, out);
 }
 
-// A new voter does not count before it has the entry that makes it one. So nobody waits for it until then, and its own
-// log says that it votes, and not that it has lost a disk.
-template <replicable C, class E, class M>
-configuration basic_raft<C, E, M>::members_with_disks() const {
-    std::vector<member_disk> heard;
-    for (const peer_progress& p : peers_)
-        if (p.disk != 0 && (members_.disks.empty() || p.match >= pending_change_))
-            heard.push_back({p.name, p.disk});
-    return add_disks(members_, heard);
-}
-
 // Makes a member that has come back with an empty disk a learner. Requires: it has a `new_disk`. Returns: whether
 // it does.
 template <replicable C, class E, class M>
@@ -272,5 +179,104 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     tell({.what = raft_event::kind::majority_forced}, out, last_token_);
     return {};
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& members,
+                                                         std::uint64_t last, steady_time now) {
+    update_members(peers_, members, std::max<std::uint64_t>(last, 1), now);
+    self_ = find(identity_.name);
+    has_changed_members_ = true;
+    std::vector<std::string> names;
+    acknowledged_.clear();
+    for (const peer_progress& p : peers_) {
+        names.push_back(p.name);
+        acknowledged_.push_back(p.match);
+    }
+    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+        return members.is_voter(name) && detail::disk_number(members, name) == 0;
+    });
+    auto quorums = quorum_config::of(members, names);
+    COTERIE_ASSERT(quorums.has_value());
+    quorums_ = *std::move(quorums);
+    // Their numbers are others now.
+    proving_ = {};
+    lease_ = {};  // Those who have promised it may be no quorum after the next change.
+    granted_ = refused_ = {};
+}
+
+COTERIE_DETAIL_DECL auto detail::raft_state::check_change() const -> result<void> {
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
+    const bool is_pending = applied_ < pending_change_;
+    if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
+    return {};
+}
+
+COTERIE_DETAIL_DECL bool detail::raft_state::is_down(const std::string& name,
+                                                     steady_time now) const noexcept {
+    const std::size_t at = find(name);
+    if (at == nobody || at == self_) return at == nobody;
+    return peers_[at].new_disk != 0 ||
+           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
+}
+
+// A configuration without a responding quorum could not even commit the change that undoes it.
+COTERIE_DETAIL_DECL auto detail::raft_state::check_responding(const configuration& next,
+                                                              steady_time now) const
+    -> result<void> {
+    const auto stays = [&](const member_disk& d) {
+        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
+    };
+    if (!options_.checks_changes ||
+        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
+        return {};
+    // New voters of a joint state count together, once all have caught up. In any other set they are no help yet.
+    for (const std::vector<std::string>& voters :
+         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
+          detail::heard_among(next, next.outgoing)}) {
+        quorum::node_set kept, up, responding;
+        for (unsigned i = 0; i < voters.size(); ++i) {
+            const std::string& name = voters[i];
+            const bool is_new = next.disk_of(name) == nullptr;
+            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
+            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
+            if (!is_replaced || p->new_disk != 0) kept.insert(i);
+            if (is_replaced || (!is_new && is_down(name, now))) continue;
+            // A voter with a full disk still responds to heartbeats.
+            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
+            up.insert(i);
+            if (is_new || name == identity_.name ||
+                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
+                responding.insert(i);
+        }
+        const auto quorums = quorum_config::of({.voters = voters,
+                                                .election_rule = next.election_rule,
+                                                .commit_rule = next.commit_rule},
+                                               voters);
+        if (!quorums.has_value()) continue;
+        // A rule may need more voters to elect than to commit. Only a disk that is lost anyway may leave too few.
+        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
+            return unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding)) return unexpected(raft_errc::change_pending);
+    }
+    return {};
+}
+
+// A new voter does not count before it has the entry that makes it one. So nobody waits for it until then, and its own
+// log says that it votes, and not that it has lost a disk.
+COTERIE_DETAIL_DECL configuration detail::raft_state::members_with_disks() const {
+    std::vector<member_disk> heard;
+    for (const peer_progress& p : peers_)
+        if (p.disk != 0 && (members_.disks.empty() || p.match >= pending_change_))
+            heard.push_back({p.name, p.disk});
+    return add_disks(members_, heard);
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::set_members(const configuration& members) {
+    members_ = configuration(members);
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -12,6 +12,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/names.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/assert.hpp>
@@ -96,25 +97,6 @@ void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::restore(persist_token token, const snapshot& s) {
-    last_token_ = durable_token_ = token;
-    disk_ = s.disk;
-    cluster_id_ = s.cluster_id;
-    stored_promise_ = s.promise;
-    term_ = s.term;
-    vote_ = s.vote;
-    log_.begin_at(s.index + 1);
-    base_term_ = s.log_term;
-    commit_ = applied_ = s.index;
-    members_ = s.members;
-    arriving_ = {.index = s.index,
-                 .log_term = s.log_term,
-                 .bytes = s.state,
-                 .members = {},
-                 .is_installed = true};
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     if (r.disk != 0) disk_ = r.disk;
@@ -140,5 +122,26 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     }
     commit_ = std::max(commit_, std::min(r.commit, last_index()));
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void detail::raft_state::restore(persist_token token, const raft_snapshot& s) {
+    last_token_ = durable_token_ = token;
+    disk_ = s.disk;
+    cluster_id_ = s.cluster_id;
+    stored_promise_ = s.promise;
+    term_ = s.term;
+    vote_ = s.vote;
+    base_term_ = s.log_term;
+    commit_ = applied_ = s.index;
+    set_members(s.members);
+    arriving_ = {.index = s.index,
+                 .log_term = s.log_term,
+                 .bytes = s.state,
+                 .members = {},
+                 .is_installed = true};
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -16,11 +16,13 @@
 #include <utility>
 
 #include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 
@@ -35,7 +37,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     for (peer_progress& p : peers_)
         if (p.match == last_index()) p.stored_at = now;
-    if (!may_hibernate(now)) {
+    if (!may_hibernate(last_index(), now)) {
         offered_in_ = 0;
     } else if (offered_in_ == 0) {
         offered_in_ = round_;
@@ -176,8 +178,7 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
     if (leader_.empty()) return unexpected(raft_errc::not_leader);
     if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
     const std::uint64_t number = ++last_read_;
-    reads_.push_back(
-        {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
+    add_read(number, {}, now);
     if (role_ != raft_role::leader) {
         ask_leader(now, out);
     } else {
@@ -209,7 +210,7 @@ void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::release_reads(output& out) {
-    std::erase_if(reads_, [&](const waiting_read& r) {
+    erase_reads([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
             if (r.index > applied_) return false;
@@ -233,7 +234,7 @@ void basic_raft<C, E, M>::fail_reads(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
-    std::erase_if(reads_, [&](const waiting_read& r) {
+    erase_reads([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
         if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
         return true;
@@ -248,9 +249,7 @@ auto basic_raft<C, E, M>::take_read(const std::string& from, const message& m, s
         return {};
     }
     wake(now, out);
-    reads_.push_back({.number = m.number,
-                      .from = from,
-                      .ends_at = saturating_add(now, options_.election_timeout)});
+    add_read(m.number, from, now);
     begin_reads(now, out);
     return {};
 }
@@ -274,22 +273,6 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
     return {};
 }
 
-// --- leases ----------------------------------------------------------------------------------------
-
-// What others measure as at least this time is at least the result on this node's clock.
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::shortened(nanoseconds by_my_clock) const noexcept -> nanoseconds {
-    const nanoseconds::rep drift = options_.max_drift_ppm;
-    return by_my_clock / (1'000'000 + drift) * (1'000'000 - drift);
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
-    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0;
-    return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
-           now < saturating_add(led_from_, shortened(lease_));
-}
-
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
     if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
@@ -306,5 +289,36 @@ auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_ti
     if (age > shortened(max_age)) return unexpected(raft_errc::too_old);
     return {};
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+// --- leases ----------------------------------------------------------------------------------------
+
+// What others measure as at least this time is at least the result on this node's clock.
+COTERIE_DETAIL_DECL auto detail::raft_state::shortened(nanoseconds by_my_clock) const noexcept
+    -> nanoseconds {
+    const nanoseconds::rep drift = options_.max_drift_ppm;
+    return by_my_clock / (1'000'000 + drift) * (1'000'000 - drift);
+}
+
+COTERIE_DETAIL_DECL bool detail::raft_state::has_lease(steady_time now) const noexcept {
+    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0;
+    return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
+           now < saturating_add(led_from_, shortened(lease_));
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::add_read(std::uint64_t number, const std::string& from,
+                                                      steady_time now) {
+    reads_.push_back({.number = number,
+                      .from = from,
+                      .ends_at = saturating_add(now, options_.election_timeout)});
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::erase_reads(
+    callback<bool(const waiting_read&)> is_over) {
+    std::erase_if(reads_, [&](const waiting_read& r) { return is_over(r); });
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

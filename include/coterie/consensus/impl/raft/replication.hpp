@@ -418,7 +418,7 @@ void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, ou
     for (std::size_t mark = log_.marks_until(after);
          mark < log_.marks().size() && log_.marks()[mark].index <= applied_; ++mark) {
         if (log_.marks()[mark].kind != entry_kind::members) continue;
-        members_ = log_.marks()[mark].members;
+        set_members(log_.marks()[mark].members);
         has_changed = true;
         tell({.what = raft_event::kind::members_changed, .index = log_.marks()[mark].index}, out);
     }

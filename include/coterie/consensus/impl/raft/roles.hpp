@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <coterie/consensus/basic_raft.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/assert.hpp>
@@ -64,9 +65,10 @@ void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
     tell({.what = raft_event::kind::leader_changed, .index = term_, .node = leader}, out);
 }
 
+#if COTERIE_DETAIL_DEFINITIONS
+
 // Each node waits for another time, so that two seldom ask at once.
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
+COTERIE_DETAIL_DECL void detail::raft_state::wait_for_leader(steady_time now) {
     is_hibernating_ = false;
     silent_since_ = now;
     const nanoseconds t = options_.election_timeout;
@@ -75,9 +77,8 @@ void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
     election_at_ = saturating_add(now, t + nanoseconds(more));
 }
 
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
-                                       steady_time now) const noexcept {
+COTERIE_DETAIL_DECL bool detail::raft_state::has_promised(const std::string& candidate,
+                                                          steady_time now) const noexcept {
     // A leader that has lost its office may ask whom it has led.
     if (!leader_.empty() && leader_ == candidate) return false;
     if (now < promised_until_) return true;
@@ -86,5 +87,7 @@ bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
     return now < (role_ == raft_role::leader ? saturating_add(quorum_at_, options_.election_timeout)
                                              : led_until_);
 }
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

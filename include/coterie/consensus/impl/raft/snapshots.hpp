@@ -15,6 +15,7 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
@@ -35,21 +36,6 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time now,
                                         output& out) {
     compact(snapshot_of_applied(std::move(state)), false, now, out);
-}
-
-template <replicable C, class E, class M>
-raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
-    raft_snapshot s{.disk = disk_,
-                    .term = term_,
-                    .vote = vote_,
-                    .index = applied_,
-                    .log_term = term_of(applied_),
-                    .members = members_,
-                    .state = {},
-                    .cluster_id = cluster_id_,
-                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
-    s.state = std::move(state);
-    return s;
 }
 
 // The state of `s` may be that of an earlier entry. The term and the vote are always today's.
@@ -149,14 +135,6 @@ void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
     }
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::release_state() noexcept {
-    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& p) {
-            return p.state == progress_state::snapshot && p.transfer.next() != 0;
-        }))
-        leaving_ = {};
-}
-
 // The follower has acknowledged more entries than before.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::end_snapshot(std::size_t peer) {
@@ -232,7 +210,7 @@ void basic_raft<C, E, M>::send_part(peer_progress& p, std::uint64_t offset, std:
     m.size = leaving_.bytes.size();
     m.sum = leaving_.sum;
     const auto part = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(offset), size);
-    m.part.assign(part.begin(), part.end());
+    writer(m.part).raw(part);
 }
 
 template <replicable C, class E, class M>
@@ -299,19 +277,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
         answer.sum = m.sum;
         return {};
     }
-    reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
-    auto members = codec<configuration>::decode(r);
-    const bool is_whole = crc32c(a.bytes) == m.sum;
-    if (!is_whole || !members.has_value()) {
-        // Its last part is no worse than the others: the leader will send all again.
-        ++refused_messages_;
-        a = {};
-        return {};
-    }
-    a.members = *std::move(members);
-    a.state_at = r.offset();
-    a.is_ready = true;
-    tell({.what = raft_event::kind::snapshot_ready, .index = a.index}, out);
+    if (complete_arrival()) tell({.what = raft_event::kind::snapshot_ready, .index = a.index}, out);
     return {};
 }
 
@@ -348,5 +314,49 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     if (!leader_.empty() && leader_ != identity_.name) answer_append(leader_, a.index, out);
     release_reads(out);
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL raft_snapshot detail::raft_state::snapshot_of_applied(
+    std::vector<std::byte> state, std::uint64_t log_term) const {
+    raft_snapshot s{.disk = disk_,
+                    .term = term_,
+                    .vote = vote_,
+                    .index = applied_,
+                    .log_term = log_term,
+                    .members = members_,
+                    .state = {},
+                    .cluster_id = cluster_id_,
+                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    s.state = std::move(state);
+    return s;
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::release_state() noexcept {
+    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& p) {
+            return p.state == progress_state::snapshot && p.transfer.next() != 0;
+        }))
+        leaving_ = {};
+}
+
+// Returns: false if the state is damaged, and was dropped.
+COTERIE_DETAIL_DECL bool detail::raft_state::complete_arrival() {
+    arriving_snapshot& a = arriving_;
+    reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
+    auto members = codec<configuration>::decode(r);
+    const bool is_whole = crc32c(a.bytes) == a.sum;
+    if (!is_whole || !members.has_value()) {
+        // Its last part is no worse than the others: the leader will send all again.
+        ++refused_messages_;
+        a = {};
+        return false;
+    }
+    a.members = *std::move(members);
+    a.state_at = r.offset();
+    a.is_ready = true;
+    return true;
+}
+
+#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

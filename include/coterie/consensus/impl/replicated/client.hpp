@@ -54,7 +54,7 @@ auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> comman
     const std::uint64_t number = first_ + (before - begin_);
     for (const auto& c : commands) requests_.push_back({c});
     const auto take_back = [&](raft_errc why) {
-        requests_.resize(before, request{{}, true});
+        while (requests_.size() > before) requests_.pop_back();
         return unexpected(why);
     };
     if (session_ == 0) {
