@@ -15,7 +15,8 @@ import headers
 # The headers that the README names, and the umbrella. What an adapter costs depends on its library.
 HEADERS = {
     45_000: ["id/generate.hpp", "retry/retry_call.hpp", "retry/idempotency_table.hpp", "causality/version_vector.hpp",
-             "crdt/or_set.hpp", "quorum/nrw.hpp", "placement/hash_ring.hpp", "core/fields.hpp"],
+             "quorum/nrw.hpp", "placement/hash_ring.hpp", "core/fields.hpp"],
+    48_000: ["crdt/or_set.hpp"],
     60_000: ["id/snowflake_generator.hpp", "retry/circuit_breaker.hpp"],
     63_000: ["membership/swim.hpp", "consensus/replicated.hpp", "check/linearizable.hpp"],
     82_000: ["replication/replicated_map.hpp", "sim.hpp", "coterie.hpp"],

@@ -10,6 +10,7 @@
 //
 // Random numbers come from a generator that you give.
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <chrono>
@@ -167,15 +168,6 @@ constexpr std::uint64_t sort_key(delay d) noexcept {
     return std::bit_cast<std::uint64_t>(d.count() + 0.0);
 }
 
-constexpr void insertion_sort(std::span<delay> delays) noexcept {
-    for (std::size_t i = 1; i < delays.size(); ++i) {
-        const delay d = delays[i];
-        std::size_t at = i;
-        for (; at > 0 && sort_key(d) < sort_key(delays[at - 1]); --at) delays[at] = delays[at - 1];
-        delays[at] = d;
-    }
-}
-
 /// Sorts by the 32 bits of the keys from bit `Low` on, least significant digit first. `scratch` is as long as `delays`.
 template <unsigned Low>
 constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noexcept {
@@ -197,8 +189,8 @@ constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noe
     }
 }
 
-/// Sorts delays that are not negative, in linear time. It is here because <algorithm> is half of what a header may
-/// cost. The upper half of a key tells almost all random delays apart, so only ties are sorted by the lower half.
+/// Sorts delays that are not negative, in linear time. That is several times as fast as std::sort.
+/// The upper half of a key tells almost all random delays apart, so only ties are sorted by the lower half.
 constexpr void sort_delays(std::vector<delay>& delays) {
     constexpr std::size_t short_run = 64;
     std::vector<delay> scratch(delays.size(), delay::zero());
@@ -211,7 +203,7 @@ constexpr void sort_delays(std::vector<delay>& delays) {
         if (differing == 0) continue;
         const auto ties = std::span(delays).subspan(from, to - from);
         if (ties.size() <= short_run) {
-            insertion_sort(ties);
+            std::ranges::sort(ties, {}, sort_key);
         } else {
             radix_sort<0>(ties, std::span(scratch).first(ties.size()));
         }
@@ -220,15 +212,8 @@ constexpr void sort_delays(std::vector<delay>& delays) {
 
 /// How many of sorted delays are at most t.
 constexpr std::size_t count_up_to(const std::vector<delay>& sorted, delay t) noexcept {
-    std::size_t from = 0, to = sorted.size();
-    while (from < to) {
-        const std::size_t middle = from + (to - from) / 2;
-        if (sorted[middle] <= t)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return from;
+    const auto end = std::ranges::partition_point(sorted, [t](delay d) { return d <= t; });
+    return static_cast<std::size_t>(end - sorted.begin());
 }
 
 }  // namespace detail

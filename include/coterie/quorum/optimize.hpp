@@ -21,6 +21,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <limits>
 #include <optional>
 #include <span>
@@ -459,7 +460,7 @@ private:
                 added = true;
             }
             bound_ = bound;
-            if (!added || program_.cost() - bound <= converged * magnitude(bound)) return {};
+            if (!added || program_.cost() - bound <= converged * std::abs(bound)) return {};
         }
         return failure(optimize_errc::too_complex);
     }
@@ -536,7 +537,7 @@ private:
         const double value = objective_of(cost, goal_);
         const criterion& goal = load_.is_goal ? load_ : network_.is_goal ? network_ : latency_;
         const double bound = bound_ / goal.scale;
-        const double gap = value > 0 ? magnitude(value - bound) / value : magnitude(bound);
+        const double gap = value > 0 ? std::abs(value - bound) / value : std::abs(bound);
         return {chosen, cost, bound, gap};
     }
 

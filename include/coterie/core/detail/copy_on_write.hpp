@@ -4,40 +4,13 @@
 // A value on the heap that several owners read, until one of them changes it. It lets or_map::find return a large
 // value without a copy. For the library's own headers.
 
+#include <atomic>
 #include <cstddef>
 #include <utility>
 
 #include <coterie/core/detail/platform.hpp>
 
-#if !defined(__GNUC__) && !defined(__clang__)
-#include <atomic>
-#endif
-
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-/// A reference count. It takes the compiler's builtins, since <atomic> costs more to compile than a CRDT may.
-class owner_count {
-public:
-#if defined(__GNUC__) || defined(__clang__)
-    void add() noexcept { __atomic_fetch_add(&n_, 1, __ATOMIC_RELAXED); }
-    [[nodiscard]] bool remove_last() noexcept {
-        return __atomic_sub_fetch(&n_, 1, __ATOMIC_ACQ_REL) == 0;
-    }
-    [[nodiscard]] bool is_one() const noexcept {
-        return __atomic_load_n(&n_, __ATOMIC_ACQUIRE) == 1;
-    }
-
-private:
-    std::size_t n_ = 1;
-#else
-    void add() noexcept { ++n_; }
-    [[nodiscard]] bool remove_last() noexcept { return --n_ == 0; }
-    [[nodiscard]] bool is_one() const noexcept { return n_ == 1; }
-
-private:
-    std::atomic<std::size_t> n_ = 1;
-#endif
-};
 
 /// A value, or none. A regular type.
 ///
@@ -47,9 +20,9 @@ template <class T>
 class copy_on_write {
 public:
     copy_on_write() = default;
-    explicit copy_on_write(T&& x) : node_(new node{std::move(x), {}}) {}
+    explicit copy_on_write(T&& x) : node_(new node{std::move(x)}) {}
     copy_on_write(const copy_on_write& other)
-        : node_(other.has_value() ? new node{other.node_->value, {}} : nullptr) {}
+        : node_(other.has_value() ? new node{other.node_->value} : nullptr) {}
     copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
     copy_on_write& operator=(const copy_on_write& other) {
         if (this != &other) *this = copy_on_write(other);
@@ -67,13 +40,15 @@ public:
 
     /// Returns another owner of the value. Requires: has_value().
     [[nodiscard]] copy_on_write share() const noexcept {
-        node_->owners.add();
+        node_->owners.fetch_add(1, std::memory_order_relaxed);
         copy_on_write other;
         other.node_ = node_;
         return other;
     }
 
-    [[nodiscard]] bool is_shared() const noexcept { return has_value() && !node_->owners.is_one(); }
+    [[nodiscard]] bool is_shared() const noexcept {
+        return has_value() && node_->owners.load(std::memory_order_acquire) != 1;
+    }
     [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
         return has_value() && node_ == other.node_;
     }
@@ -83,7 +58,7 @@ public:
 
     /// Returns the value to be changed, after a copy if it has another owner. Requires: has_value().
     [[nodiscard]] T& edit() {
-        if (!node_->owners.is_one()) *this = copy_on_write(*this);
+        if (is_shared()) *this = copy_on_write(*this);
         return node_->value;
     }
 
@@ -94,11 +69,11 @@ public:
 private:
     struct node {
         T value;
-        owner_count owners;
+        std::atomic<std::size_t> owners = 1;
     };
 
     static void release(node* n) noexcept {
-        if (n != nullptr && n->owners.remove_last()) destroy(n);
+        if (n != nullptr && n->owners.fetch_sub(1, std::memory_order_acq_rel) == 1) destroy(n);
     }
     // Where it is inlined, g++ 12 warns of a use after free by the next owner.
     [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }

@@ -7,11 +7,11 @@
 // from one does not match, because its own members would be lost. A codec that has the bytes of another type names it
 // as `encoded_as`, for the signature of a CRDT.
 
+#include <algorithm>
 #include <bit>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
 #include <span>
 #include <type_traits>
 #include <utility>
@@ -109,21 +109,6 @@ struct default_codec<Time<Clock, Duration>> {
 
 // --- containers ------------------------------------------------------------------------------------
 
-/// Writes the parts of `bytes` in ascending order. `ends` holds the offset at which each part ends.
-inline void write_sorted(writer& w, std::span<const std::byte> bytes,
-                         std::span<const std::size_t> ends) {
-    using part = std::span<const std::byte>;
-    if (ends.empty()) return;
-    std::vector<part> parts(ends.size());
-    for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
-        parts[i] = bytes.subspan(begin, ends[i] - begin);
-    // std::sort would make every user of this header compile <algorithm>.
-    std::qsort(parts.data(), parts.size(), sizeof(part), [](const void* a, const void* b) {
-        return compare_bytes(*static_cast<const part*>(a), *static_cast<const part*>(b));
-    });
-    for (const part p : parts) w.raw(p);
-}
-
 template <class C>
 concept keyed_container = requires(C& x, typename C::value_type element) {
     typename C::key_type;
@@ -160,14 +145,7 @@ struct container_codec {
         }
         w.varint(size);
         if constexpr (unordered_container<C>) {
-            std::vector<std::byte> bytes;
-            std::vector<std::size_t> ends;
-            writer unsorted(bytes);
-            for (const auto& element : x) {
-                write(unsorted, element);
-                ends.push_back(bytes.size());
-            }
-            write_sorted(w, bytes, ends);
+            write_sorted(w, x);
         } else {
             for (const auto& element : x) write(w, element);
         }
@@ -193,6 +171,22 @@ struct container_codec {
     }
 
 private:
+    /// Writes the elements in the order of their encodings.
+    static void write_sorted(writer& w, const C& x) {
+        std::vector<std::byte> bytes;
+        std::vector<std::size_t> ends;
+        writer unsorted(bytes);
+        for (const auto& element : x) {
+            write(unsorted, element);
+            ends.push_back(bytes.size());
+        }
+        std::vector<std::span<const std::byte>> parts(ends.size());
+        for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
+            parts[i] = std::span(bytes).subspan(begin, ends[i] - begin);
+        std::sort(parts.begin(), parts.end(),
+                  [](auto a, auto b) { return compare_bytes(a, b) < 0; });
+        for (const auto part : parts) w.raw(part);
+    }
     static void write(writer& w, const auto& element) {
         if constexpr (map_container<C>) {
             // A conversion to Element would copy the key and the value.

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <limits>
 #include <span>
 #include <utility>
@@ -25,9 +26,6 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 using coterie::detail::add_multiple;
-
-/// |x|, without the 8000 lines of <cmath>.
-constexpr double magnitude(double x) noexcept { return x < 0 ? -x : x; }
 
 /// The program and its present solution. Rows come with a slack each; a row that is an equation has one
 /// that may not come back once it has left.
@@ -74,7 +72,7 @@ public:
                              column_kind kind = column_kind::ordinary) {
         column_data column{cost, entries_.size(), entries.size(), kind, false, 1};
         for (const entry& e : entries) {
-            column.largest = std::max(column.largest, magnitude(e.value));
+            column.largest = std::max(column.largest, std::abs(e.value));
             entries_.push_back({e.row, e.value * scales_[e.row]});
         }
         columns_.push_back(column);
@@ -142,7 +140,7 @@ public:
             std::size_t best = rows_;
             for (std::size_t row = 0; row < rows_; ++row)
                 if (!placed[row] &&
-                    (best == rows_ || magnitude(direction_[row]) > magnitude(direction_[best])))
+                    (best == rows_ || std::abs(direction_[row]) > std::abs(direction_[best])))
                     best = row;
             replace(column, best);
             placed[best] = true;
@@ -236,7 +234,7 @@ private:
     // At least 1. What is computed from the duals is as exact as the largest of them.
     [[nodiscard]] double largest_dual() const {
         double largest = 1;
-        for (const double dual : duals_) largest = std::max(largest, magnitude(dual));
+        for (const double dual : duals_) largest = std::max(largest, std::abs(dual));
         return largest;
     }
 
@@ -274,7 +272,7 @@ private:
         };
         const auto step = [&](std::size_t row, double below) {
             const double room = stuck(row) ? 0 : std::max(0.0, values_[row]);
-            return (room + below) / magnitude(direction_[row]);
+            return (room + below) / std::abs(direction_[row]);
         };
         double longest = std::numeric_limits<double>::infinity();
         for (std::size_t row = 0; row < rows_; ++row)
@@ -284,7 +282,7 @@ private:
         for (std::size_t row = 0; row < rows_; ++row) {
             if (!falls(row) || step(row, 0) > longest) continue;
             if (best == rows_ || (bland ? basis_[row] < basis_[best]
-                                        : magnitude(direction_[row]) > magnitude(direction_[best])))
+                                        : std::abs(direction_[row]) > std::abs(direction_[best])))
                 best = row;
         }
         return best;
