@@ -39,7 +39,7 @@ public:
 private:
     static constexpr std::size_t most = 1'024;
 
-    [[gnu::noinline]] void halve() noexcept;
+    void halve() noexcept;
 
     std::vector<record_position> all_;
 };
@@ -55,7 +55,7 @@ COTERIE_DETAIL_DECL persist_token record_positions::cover(std::uint64_t index) n
     return token;
 }
 
-COTERIE_DETAIL_DECL void record_positions::halve() noexcept {
+[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::halve() noexcept {
     for (std::size_t i = 0; i < most / 2; ++i)
         all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
     all_.erase(all_.begin() + most / 2, all_.end());

@@ -20,20 +20,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 /// The name separates nodes with an equal `boot`, and the time separates starts of a node that repeats its `boot`. With
 /// `boot` 0 neither the program nor a host has given a number, so the operating system draws one. If it cannot, the
 /// name and the time remain.
-[[nodiscard]] COTERIE_DETAIL_DECL std::uint64_t start_number(std::string_view name,
-                                                             std::uint64_t boot,
-                                                             steady_time now) noexcept;
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL std::uint64_t start_number(std::string_view name, std::uint64_t boot,
-                                               steady_time now) noexcept {
+[[nodiscard]] inline std::uint64_t start_number(std::string_view name, std::uint64_t boot,
+                                                steady_time now) noexcept {
     std::byte drawn[sizeof boot] = {};
     if (boot == 0 && system_entropy::fill(drawn).has_value())
         boot = load<std::uint64_t, std::endian::little>(drawn);
     return rng(boot, name, static_cast<std::uint64_t>(now.time_since_epoch().count()))() | 1;
 }
-
-#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
