@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Measures the processor time to compile the first programs of two pages, and the single header, at -O0.
+"""Measures the processor time to compile the quickstart programs, beside those of a release.
 
-The baseline includes a few standard headers and fills a std::map. The programs take turns, and a time is a median.
+It also measures what separate compilation saves, and what it costs in throughput. The compared builds take turns. A
+time is a median, and so is a ratio. It needs a full clone.
 """
 
 import argparse
@@ -16,61 +17,75 @@ import sys
 import tempfile
 
 from bench_table import print_head
-from headers import ROOT
-from snippets import read_page
+from headers import INCLUDE, ROOT
 
-FLAGS = ["-std=c++23", "-O0"]
-BASELINE = """#include <chrono>
-#include <map>
-#include <string>
-#include <vector>
-int main() {
-    std::map<std::string, std::vector<int>> lists;
-    lists["a"].push_back(1);
-}
+RELEASE = "b52dca7c"
+SWITCH = "-DCOTERIE_SEPARATE_COMPILATION"
+LIBRARY = str(ROOT / "cmake/compiled.cpp")
+EXTERN_PROTOCOL = """extern template class consensus::basic_replicated<counter>;
+extern template class coterie::hosted<consensus::replicated<counter>>;
 """
-RAFT = "the first program of docs/consensus.md"
-PRECOMPILED = "the same with its includes precompiled"
+
+Command = list[str]
 
 
-def first_program(page: str) -> str:
-    return str(read_page(ROOT / page)[0].program.code)
-
-
-def single_header(modules: list[str]) -> str:
-    defines = "".join(f"#define COTERIE_WITH_{module}\n" for module in modules)
-    return f'{defines}#include "{ROOT}/single_include/coterie.hpp"\n'
-
-
-def programs() -> dict[str, str]:
-    all_modules = re.findall(r"COTERIE_WITH_([A-Z]+)", (ROOT / "single_include/coterie.hpp").read_text())
-    return {
-        "baseline: a std::map of strings": BASELINE,
-        "the first program of README.md": first_program("README.md"),
-        RAFT: first_program("docs/consensus.md"),
-        PRECOMPILED: '#include "precompiled.hpp"\n' + first_program("docs/consensus.md"),
-        "the single header": single_header([]),
-        "the same with sim": single_header(["SIM"]),
-        "the same with all modules": single_header(sorted(set(all_modules))),
-    }
-
-
-def seconds_of(command: list[str], folder: str) -> float:
+def seconds_of(command: Command) -> float:
     def spent() -> float:
         usage = resource.getrusage(resource.RUSAGE_CHILDREN)
         return usage.ru_utime + usage.ru_stime
 
     before = spent()
-    subprocess.run(command, cwd=folder, check=True)
+    subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
     return spent() - before
 
 
-def count_functions(object_file: pathlib.Path) -> tuple[int, int]:
-    """Returns the number of functions that the file defines, and of those in the namespaces of libstdc++."""
-    listed = subprocess.run(["nm", "--defined-only", object_file], capture_output=True, text=True, check=True).stdout
-    # A constructor or destructor has several symbols, which differ only in one digit.
-    names = {re.sub(r"([CD])\d(?=[EI])", r"\1", name) for name in re.findall(r" [TtW] (\S+)", listed)}
-    return len(names), sum(1 for name in names if re.match(r"_ZZ?N?[KRO]*(S[tabsiod]|9__gnu_cxx)", name))
+def compare(rows: dict[str, Command], rounds: int, baseline: Command | None = None) -> None:
+    """Prints the time of each row, and its ratio to the time of the baseline in the same round."""
+    times: dict[str, list[float]] = {name: [] for name in rows}
+    baseline_times = []
+    for _ in range(rounds):
+        if baseline:
+            baseline_times.append(seconds_of(baseline))
+        for name, command in rows.items():
+            times[name].append(seconds_of(command))
+    for name, own in times.items():
+        ratios = [ours / theirs for ours, theirs in zip(own, baseline_times)]
+        ratio = f"{statistics.median(ratios):>9.2f}" if ratios else ""
+        print(f"{name:<48} {statistics.median(own):>7.2f}{ratio}", flush=True)
+
+
+def measure_quickstart(compile_only: Command, rounds: int) -> None:
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", RELEASE, "include", "examples/quickstart"])
+    subprocess.run(["tar", "-x"], input=archive, check=True)
+    today = [*compile_only, f"-I{INCLUDE}"]
+    for released in sorted(pathlib.Path("examples/quickstart").glob("*.cpp")):
+        source = ROOT / released
+        rows = {released.name: [*today, str(source)]}
+        if "<coterie/sim/" in source.read_text():
+            rows["  with separate compilation"] = [*today, SWITCH, str(source)]
+        if released.stem == "raft":
+            text = source.read_text().replace("void run_node", EXTERN_PROTOCOL + "void run_node")
+            pathlib.Path("extern.cpp").write_text(text)
+            rows["  and with the protocol in another file"] = [*today, SWITCH, "extern.cpp"]
+        compare(rows, rounds, baseline=[*compile_only, "-Iinclude", str(released)])
+    compare({"the compiled library, once": [*today, SWITCH, LIBRARY]}, rounds)
+
+
+def measure_single_header(compile_only: Command, rounds: int) -> None:
+    header = ROOT / "single_include/coterie.hpp"
+    command = [*compile_only, "-include", str(header), "-x", "c++", os.devnull]
+    all_modules = [f"-D{macro}" for macro in sorted(set(re.findall(r"COTERIE_WITH_[A-Z]+", header.read_text())))]
+    compare({"the single header": command, "  with all modules": command + all_modules}, rounds)
+
+
+def measure_throughput(compiler: str, rounds: int) -> None:
+    build = [compiler, "-std=c++23", "-O2", f"-I{INCLUDE}", str(ROOT / "benchmarks/compile/raft_load.cpp")]
+    subprocess.run([*build, "-o", "header_only"], check=True)
+    subprocess.run([*build, SWITCH, LIBRARY, "-o", "separate"], check=True)
+    if subprocess.check_output("./header_only") != subprocess.check_output("./separate"):
+        sys.exit("error: separate compilation has changed a seeded run")
+    print("\nTime to run at -O2, and its ratio to the header-only build")
+    compare({"Raft on simulated hosts, compiled separately": ["./separate"]}, 15 * rounds, baseline=["./header_only"])
 
 
 def main() -> None:
@@ -78,30 +93,17 @@ def main() -> None:
     parser.add_argument("--compiler", default=os.environ.get("CXX", "g++"), help="default $CXX, or g++")
     parser.add_argument("--rounds", type=int, default=3, choices=range(1, 100), metavar="COUNT", help="default 3")
     arguments = parser.parse_args()
-    command = [arguments.compiler, *FLAGS, f"-I{ROOT / 'include'}"]
-    sources = programs()
-    times: dict[str, list[float]] = {name: [] for name in sources}
+    compiler = os.path.abspath(arguments.compiler) if os.sep in arguments.compiler else arguments.compiler
+    flags = ["-std=c++23", "-O0", "-c"]
 
+    version = subprocess.check_output([compiler, "--version"], text=True)
+    print_head(f"{version.splitlines()[0]}, {' '.join(flags)}")
+    print(f"{'program':<48} {'seconds':>7} to {RELEASE}")
     with tempfile.TemporaryDirectory() as folder:
-        includes = re.findall(r"^#include .*\n", sources[RAFT], re.MULTILINE)
-        pathlib.Path(folder, "precompiled.hpp").write_text("".join(includes))
-        subprocess.run([*command, "precompiled.hpp", "-o", "precompiled.hpp.gch"], cwd=folder, check=True)
-        for number in range(arguments.rounds):
-            print(f"Compiling, round {number + 1} of {arguments.rounds}", file=sys.stderr, flush=True)
-            for name, source in sources.items():
-                pathlib.Path(folder, "program.cpp").write_text(source)
-                times[name].append(seconds_of([*command, "-c", "program.cpp"], folder))
-                if name == RAFT:
-                    functions, standard = count_functions(pathlib.Path(folder, "program.o"))
-
-    version = subprocess.run([arguments.compiler, "--version"], capture_output=True, text=True, check=True).stdout
-    print_head(f"{version.splitlines()[0]}, {' '.join(FLAGS)} -c")
-    medians = {name: statistics.median(seconds) for name, seconds in times.items()}
-    baseline = next(iter(medians.values()))
-    print(f"{'program':<40} {'seconds':>8} {'ratio':>6}")
-    for name, median in medians.items():
-        print(f"{name:<40} {median:>8.1f} {median / baseline:>6.1f}")
-    print(f"\n{standard:,} of the {functions:,} functions of the Raft program are from the standard library.")
+        os.chdir(folder)
+        measure_quickstart([compiler, *flags], arguments.rounds)
+        measure_single_header([compiler, *flags], arguments.rounds)
+        measure_throughput(compiler, arguments.rounds)
 
 
 if __name__ == "__main__":
