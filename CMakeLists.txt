@@ -39,7 +39,6 @@ set_target_properties(coterie_cxx20 PROPERTIES EXPORT_NAME cxx20)
 target_include_directories(coterie_cxx20 INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
 target_compile_features(coterie_cxx20 INTERFACE cxx_std_20)
 
-include(cmake/coterie-compiled.cmake)
 include(cmake/dependencies.cmake)
 
 if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR COTERIE_BUILD_CHECKS
@@ -61,6 +60,12 @@ if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR 
     if(COTERIE_BUILD_CHECKS)
         include(cmake/checks.cmake)
     endif()
+endif()
+
+# It comes after project.cmake, so that in the project's own builds it has the same options as the tests.
+include(cmake/coterie-compiled.cmake)
+if(TARGET coterie_warnings)
+    target_link_libraries(coterie_compiled PRIVATE coterie_warnings)
 endif()
 
 if(COTERIE_INSTALL)

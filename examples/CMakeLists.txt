@@ -18,6 +18,10 @@ target_link_libraries(
     examples_common PUBLIC coterie::coterie coterie::fmt coterie::xxhash CLI11::CLI11
                            nlohmann_json::nlohmann_json PRIVATE coterie_warnings
 )
+# The tests have built this library already. A single example, such as the tour, is built sooner without it.
+if(COTERIE_BUILD_TESTS)
+    target_link_libraries(examples_common PUBLIC coterie::compiled)
+endif()
 
 # What they share on sockets.
 set(sockets coterie::asio coterie::sodium)

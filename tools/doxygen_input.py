@@ -27,6 +27,8 @@ def for_doxygen(text: str) -> str:
     text = re.sub(r'(?m)^( *)COTERIE_DETAIL_DEPRECATED\("(.*)"\)$', r"\1/// Deprecated: \2", text)
     # Doxygen skips a template that is only declared, such as `codec`.
     text = re.sub(r"(?m)^(///.*\ntemplate <.*>\n(?:struct|class) \w+);$", r"\1 {};", text)
+    # These macros only choose how the library is compiled.
+    text = text.replace("COTERIE_DETAIL_DECL", "inline").replace("COTERIE_DETAIL_ALWAYS_INLINE", "gnu::always_inline")
     # Doxygen takes a private class for a public one if it is defined outside its owner.
     for name in re.findall(r"(?m)^    class (\w+);", "".join(re.findall(r"(?ms)^private:.*?^(?:};|public:)", text))):
         text = re.sub(rf"(?m)^(class .*::){name}\b", rf"\1COTERIE_DETAIL_{name}", text)
