@@ -249,10 +249,7 @@ private:
     };
 
     [[nodiscard]] bool is_anybody_behind() const noexcept {
-        for (const peer& p : peers_) {
-            if (p.is_behind(next_)) return true;
-        }
-        return false;
+        return std::ranges::any_of(peers_, [this](const peer& p) { return p.is_behind(next_); });
     }
 
     [[nodiscard]] steady_time after_interval(steady_time now) const noexcept {

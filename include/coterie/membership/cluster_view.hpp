@@ -9,6 +9,7 @@
 //
 // split_brain.hpp decides from a view. split_brain_resolver.hpp builds views that are safe to decide from.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -92,9 +93,7 @@ struct cluster_view {
     /// Returns whether any member is out of reach, whatever its status. So leave removed members out of the view.
     /// Complexity: linear in the members.
     [[nodiscard]] constexpr bool is_split() const noexcept {
-        for (const cluster_member& m : members)
-            if (!m.is_reachable) return true;
-        return false;
+        return !std::ranges::all_of(members, &cluster_member::is_reachable);
     }
 
     /// Returns whether there is nothing to decide: all members are reachable, and no link within this side is broken.

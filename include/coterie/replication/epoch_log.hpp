@@ -132,10 +132,8 @@ public:
 
     friend bool operator==(const epoch_log& a, const epoch_log& b) noexcept {
         if (a.base_ != b.base_ || a.starts_ != b.starts_ || a.bytes_ != b.bytes_) return false;
-        if (a.ends_.size() != b.ends_.size()) return false;
-        for (std::size_t i = 0; i < a.ends_.size(); ++i)
-            if (a.ends_[i] - a.gone_ != b.ends_[i] - b.gone_) return false;
-        return true;
+        return std::ranges::equal(a.ends_, b.ends_,
+                                  [&](auto x, auto y) { return x - a.gone_ == y - b.gone_; });
     }
 
 private:

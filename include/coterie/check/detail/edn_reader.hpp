@@ -7,6 +7,7 @@
 // vectors, sets and maps in order, no tags, no metadata, 1.0 as 1. Nothing here calls itself, however deep the text nests.
 
 #include <algorithm>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -338,14 +339,10 @@ private:
 
     /// The number of four hexadecimal digits, or no_hex.
     [[nodiscard]] std::uint32_t hex_at(std::size_t at) const {
-        static constexpr std::string_view digits = "0123456789abcdef0123456789ABCDEF";
+        if (at + 4 > text_.size()) return no_hex;
+        const char* const first = text_.data() + at;
         std::uint32_t code = 0;
-        for (std::size_t i = at; i < at + 4; ++i) {
-            const std::size_t digit = i < text_.size() ? digits.find(text_[i]) : digits.npos;
-            if (digit == std::string_view::npos) return no_hex;
-            code = code << 4 | (digit & 15);
-        }
-        return code;
+        return std::from_chars(first, first + 4, code, 16).ptr == first + 4 ? code : no_hex;
     }
 
     /// A number, a name, or nil.
