@@ -46,5 +46,6 @@ def for_doxygen(text: str) -> str:
     # Doxygen takes a line that begins with "0." or "+" for an item of a list, also in the middle of a sentence.
     text = re.sub(r"(?m)^( */// .*[^.:\n])\n */// (?=\d+\.\s|\+ )", r"\1 ", text)
     # Doxygen would list the members of an inline namespace twice.
+    text = text.replace("COTERIE_DETAIL_CONSTEXPR ", "constexpr ")
     text = text.replace("::inline COTERIE_DETAIL_ABI", "").replace("\ninline namespace", "\nnamespace")
     return COMMENT.sub(lambda comment: PARTS.sub(marked_up, comment[0]), text)

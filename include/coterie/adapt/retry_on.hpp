@@ -19,6 +19,7 @@
 
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>      // IWYU pragma: export
@@ -46,6 +47,10 @@ struct retry_options {
     /// The hooks for logs and metrics. By default there are none.
     Observer& observer = retry::detail::nobody;
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+retry_options(...) -> retry_options<>;
+#endif
 
 /// Marks an exception that is a normal response, such as "not found": `retry_on<unavailable, permanent<not_found>>`.
 ///

@@ -35,6 +35,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -57,7 +58,7 @@ struct session_options {
     std::uint64_t boot = 0;
 
     /// Returns the name of the first invalid option and what was expected, or null.
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
         if (cluster.empty() || cluster.size() > max_session_name)
             return "cluster: expected 1 to 127 bytes";
         if (name.empty() || name.size() > max_session_name) return "name: expected 1 to 127 bytes";

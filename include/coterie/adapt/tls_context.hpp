@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
@@ -20,7 +21,7 @@ struct tls_options {
     std::string authorities;  ///< the root CAs of the peers; those of the system are not trusted
 
     /// Returns the name of the first invalid option and what was expected, or null.
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
         if (certificate.empty()) return "certificate: expected the path of a PEM file";
         if (key.empty()) return "key: expected the path of a PEM file";
         if (authorities.empty()) return "authorities: expected the path of a PEM file";

@@ -33,8 +33,8 @@ struct dot {
         coterie::detail::append_decimal(out, counter);
     }
 
-    friend constexpr auto operator<=>(const dot&, const dot&) = default;
-    friend constexpr bool operator==(const dot&, const dot&) = default;
+    friend auto operator<=>(const dot&, const dot&) = default;
+    friend bool operator==(const dot&, const dot&) = default;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

@@ -24,6 +24,7 @@
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
@@ -69,7 +70,7 @@ public:
 
     /// Writes both parts in decimal, as in "1770076800000,7". Returns: the end of the text.
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
     /// Reads the text that `to_chars` writes.
     /// Errors: wrong_length, if a part or the comma is missing, or if the text is too long; invalid_character;
@@ -173,7 +174,9 @@ constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
     return hybrid_timestamp(physical << 16 | logical);
 }
 
-constexpr std::string hybrid_timestamp::to_string() const { return coterie::to_string(*this); }
+COTERIE_DETAIL_CONSTEXPR std::string hybrid_timestamp::to_string() const {
+    return coterie::to_string(*this);
+}
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 

@@ -23,7 +23,7 @@ struct lamport_timestamp {
     std::uint64_t time = 0;
     Replica replica{};
 
-    friend constexpr auto operator<=>(const lamport_timestamp&, const lamport_timestamp&) = default;
+    friend auto operator<=>(const lamport_timestamp&, const lamport_timestamp&) = default;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality

@@ -19,6 +19,7 @@
 
 #include <coterie/core/decode_error.hpp>
 #include <coterie/core/detail/layout_search.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/wire_word.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
@@ -202,7 +203,7 @@ struct codec<nothing> {
 
 template <>
 struct codec<std::string> {
-    static constexpr void encode(writer& w, const std::string& x) { w.string(x); }
+    static COTERIE_DETAIL_CONSTEXPR void encode(writer& w, const std::string& x) { w.string(x); }
     static expected<std::string, decode_error> decode(reader& r) {
         const std::string_view text = r.string();
         if (!r.count_memory(text.size() + 1, 1)) return unexpected(r.error());
@@ -303,7 +304,7 @@ struct codec<T> {
 };
 
 // It is here because it needs the codec of a vector.
-constexpr std::vector<std::uint64_t> reader::varint_column() {
+COTERIE_DETAIL_CONSTEXPR std::vector<std::uint64_t> reader::varint_column() {
     return value<std::vector<std::uint64_t>>();
 }
 

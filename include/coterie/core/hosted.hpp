@@ -150,7 +150,7 @@ public:
     ///
     /// An exception of `f` passes to the caller. The node goes on, unless the protocol has a member `is_intact()` that
     /// returns false then.
-    template <std::invocable<P&, steady_time, output&> F>
+    template <std::invocable<P&, steady_time, typename P::output&> F>
     decltype(auto) call(F&& f);
 
     /// Sets the handler for events. Without a handler events are dropped.

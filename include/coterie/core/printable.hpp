@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/utf8.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -64,7 +65,7 @@ constexpr std::size_t columns(std::string_view text) {
 
 /// Cuts a text to `most` columns, with an ellipsis if something is missing.
 /// Requires: most > 0.
-constexpr std::string clipped(std::string_view text, std::size_t most) {
+COTERIE_DETAIL_CONSTEXPR std::string clipped(std::string_view text, std::size_t most) {
     std::string out;
     const bool is_cut = columns(text) > most;
     std::size_t left = is_cut ? most - 1 : most;
@@ -91,7 +92,7 @@ constexpr void append_xml(std::string& out, std::string_view text) {
 }
 
 /// Appends a text as a JSON string, with its quotes.
-constexpr void append_json(std::string& out, std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR void append_json(std::string& out, std::string_view text) {
     out.push_back('"');
     for_each_printable(text, [&out](char32_t, std::string_view bytes) {
         for (const char c : bytes) {
@@ -103,7 +104,7 @@ constexpr void append_json(std::string& out, std::string_view text) {
 }
 
 /// Appends spaces until the text since `start` takes `width` columns.
-constexpr void pad_to(std::string& out, std::size_t start, std::size_t width) {
+COTERIE_DETAIL_CONSTEXPR void pad_to(std::string& out, std::size_t start, std::size_t width) {
     const std::size_t has = columns(std::string_view(out).substr(start));
     if (has < width) out.append(width - has, ' ');
 }

@@ -17,6 +17,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/decode_error.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/wire_word.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
@@ -64,7 +65,7 @@ public:
     /// the vector doubles as elements come. Errors: memory_exceeded; then it returns 0.
     constexpr std::size_t reservable(std::size_t number, std::size_t size) noexcept;
     /// The inverse of writer::varint_column.
-    constexpr std::vector<std::uint64_t> varint_column();
+    COTERIE_DETAIL_CONSTEXPR std::vector<std::uint64_t> varint_column();
     /// The inverse of writer::fixed_column.
     template <detail::wire_word T>
     constexpr std::vector<T> fixed_column();

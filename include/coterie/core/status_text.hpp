@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/printable.hpp>
 #include <coterie/core/text.hpp>
@@ -49,7 +50,7 @@ constexpr bool is_bare_value(std::string_view text) noexcept {
     return !text.empty();
 }
 
-constexpr void append_value(std::string& out, std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR void append_value(std::string& out, std::string_view text) {
     if (is_bare_value(text)) {
         out.append(text);
     } else {

@@ -15,6 +15,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/wire_word.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -27,9 +28,9 @@ public:
     explicit constexpr writer(std::vector<std::byte>& out) noexcept : out_(&out) {}
 
     /// An unsigned integer in 1 to 10 bytes of 7 bits, least significant first.
-    constexpr void varint(std::uint64_t value);
+    COTERIE_DETAIL_CONSTEXPR void varint(std::uint64_t value);
     /// A signed integer, zigzag: 0, -1, 1, -2 ... become 0, 1, 2, 3 ...
-    constexpr void svarint(std::int64_t value);
+    COTERIE_DETAIL_CONSTEXPR void svarint(std::int64_t value);
     /// An unsigned integer in sizeof(T) bytes, little-endian.
     template <detail::wire_word T>
     constexpr void fixed(T value);
@@ -38,21 +39,24 @@ public:
     /// The version of the format that follows, one byte.
     constexpr void version(std::uint8_t number) { fixed(number); }
     /// Bytes as they are, without a length.
-    constexpr void raw(std::span<const std::byte> bytes);
+    COTERIE_DETAIL_CONSTEXPR void raw(std::span<const std::byte> bytes);
     /// A length and that many bytes.
-    constexpr void bytes(std::span<const std::byte> bytes);
+    COTERIE_DETAIL_CONSTEXPR void bytes(std::span<const std::byte> bytes);
     /// A length and that many characters.
-    constexpr void string(std::string_view text);
+    COTERIE_DETAIL_CONSTEXPR void string(std::string_view text);
     /// A count and that many varints, one after another.
-    constexpr void varint_column(std::span<const std::uint64_t> values);
+    COTERIE_DETAIL_CONSTEXPR void varint_column(std::span<const std::uint64_t> values);
     /// A count and that many little-endian integers: on most machines one copy.
     template <detail::wire_word T>
     constexpr void fixed_column(std::span<const T> values);
 
     /// Returns the number of bytes in the vector.
-    [[nodiscard]] constexpr std::size_t size() const noexcept { return out_->size(); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t size() const noexcept {
+        return out_->size();
+    }
     /// Returns a view of the bytes from an offset on. It is valid until more is written. Requires: offset <= size().
-    [[nodiscard]] constexpr std::span<const std::byte> written_since(std::size_t offset) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::span<const std::byte> written_since(
+        std::size_t offset) const {
         COTERIE_ASSERT(offset <= out_->size());
         return std::span<const std::byte>(*out_).subspan(offset);
     }
@@ -92,14 +96,14 @@ private:
 
 }  // namespace detail
 
-constexpr void writer::varint(std::uint64_t value) {
+COTERIE_DETAIL_CONSTEXPR void writer::varint(std::uint64_t value) {
     if (value < 0x80) return out_->push_back(static_cast<std::byte>(value));
     detail::number_run<10> run;
     run.varint(value);
     raw(run.bytes());
 }
 
-constexpr void writer::svarint(std::int64_t value) {
+COTERIE_DETAIL_CONSTEXPR void writer::svarint(std::int64_t value) {
     const auto bits = static_cast<std::uint64_t>(value);
     varint(bits << 1 ^ (value < 0 ? ~std::uint64_t{0} : 0));
 }
@@ -111,16 +115,16 @@ constexpr void writer::fixed(T value) {
     raw(word);
 }
 
-constexpr void writer::raw(std::span<const std::byte> bytes) {
+COTERIE_DETAIL_CONSTEXPR void writer::raw(std::span<const std::byte> bytes) {
     out_->insert(out_->end(), bytes.data(), bytes.data() + bytes.size());
 }
 
-constexpr void writer::bytes(std::span<const std::byte> bytes) {
+COTERIE_DETAIL_CONSTEXPR void writer::bytes(std::span<const std::byte> bytes) {
     varint(bytes.size());
     raw(bytes);
 }
 
-constexpr void writer::string(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR void writer::string(std::string_view text) {
     varint(text.size());
     if (std::is_constant_evaluated()) {
         for (const char c : text) out_->push_back(static_cast<std::byte>(c));
@@ -129,7 +133,7 @@ constexpr void writer::string(std::string_view text) {
     }
 }
 
-constexpr void writer::varint_column(std::span<const std::uint64_t> values) {
+COTERIE_DETAIL_CONSTEXPR void writer::varint_column(std::span<const std::uint64_t> values) {
     varint(values.size());
     for (const std::uint64_t value : values) varint(value);
 }

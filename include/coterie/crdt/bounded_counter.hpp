@@ -205,8 +205,8 @@ template <class Replica>
 struct quota_move {
     Replica from{};
     Replica to{};
-    friend constexpr auto operator<=>(const quota_move&, const quota_move&) = default;
-    friend constexpr bool operator==(const quota_move&, const quota_move&) = default;
+    friend auto operator<=>(const quota_move&, const quota_move&) = default;
+    friend bool operator==(const quota_move&, const quota_move&) = default;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

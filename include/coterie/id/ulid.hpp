@@ -22,6 +22,7 @@
 #include <string>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
@@ -90,7 +91,7 @@ public:
 
     /// Writes the 26 characters, in upper case and without a terminating zero. Returns: the end of the text.
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
     /// Returns the value of std::hash.
     [[nodiscard]] constexpr std::size_t hash() const noexcept { return bits_.hash(); }
@@ -190,7 +191,7 @@ constexpr char* ulid::to_chars(std::span<char, max_text_size> out) const noexcep
     return detail::write_id<detail::ulid_text>(bits_, out);
 }
 
-constexpr std::string ulid::to_string() const { return coterie::to_string(*this); }
+COTERIE_DETAIL_CONSTEXPR std::string ulid::to_string() const { return coterie::to_string(*this); }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id
 

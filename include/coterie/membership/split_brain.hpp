@@ -21,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/membership/cluster_view.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
@@ -130,7 +131,7 @@ struct resolution {
     std::vector<std::string_view> removed;
 
     /// Returns whether that member must go. Complexity: logarithmic.
-    [[nodiscard]] constexpr bool removes(std::string_view name) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR bool removes(std::string_view name) const {
         return std::binary_search(removed.begin(), removed.end(), name);
     }
 

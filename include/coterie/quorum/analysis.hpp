@@ -19,6 +19,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/cheapest.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
@@ -30,13 +31,13 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 /// Returns all quorums that contain no smaller one.
 ///
 /// Errors: too_many_nodes (more than 64), too_complex (more than `effort` sets looked at).
-[[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(
-    const expression& e, std::size_t effort = default_effort);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<std::vector<node_set>, expression_errc>
+minimal_quorums(const expression& e, std::size_t effort = default_effort);
 
 /// Returns how many nodes may fail, whichever they are, with a quorum left.
 ///
 /// Error: too_complex, only if a node stands in the expression twice.
-[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(
     const expression& e, std::size_t effort = default_effort);
 
 /// Returns the probability that a quorum is up.
@@ -44,19 +45,20 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 /// Node i is up with probability `up[i]`, independently of the others. Requires: a probability for each node. Error:
 /// too_complex, only if nodes stand in the expression twice: each doubles the work. Complexity: O(e * threshold) in
 /// the elements if no node stands in it twice.
-[[nodiscard]] constexpr expected<double, expression_errc> availability(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(
     const expression& e, std::span<const double> up, std::size_t effort = default_effort);
 
 /// Returns the expression over zones: each node is replaced by its zone.
 ///
 /// `zones[i]` is the name of the zone of node i. Requires: a zone for each node.
-[[nodiscard]] constexpr expression by_zone(const expression& e, std::span<const std::string> zones);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
+                                                          std::span<const std::string> zones);
 
 /// Returns an expression where a node works only if its zone works.
 ///
 /// Zones become nodes, under their names. Requires: a zone for each node, with another name than any node. Errors:
 /// too_large, too_deep.
-[[nodiscard]] constexpr expected<expression, expression_errc> behind_zones(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
     const expression& e, std::span<const std::string> zones);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -109,7 +111,7 @@ private:
 /// The probability that a quorum is up; nodes that stand twice are decided one by one.
 class availability_fold {
 public:
-    constexpr availability_fold(const expression& e, std::span<const double> up)
+    COTERIE_DETAIL_CONSTEXPR availability_fold(const expression& e, std::span<const double> up)
         : elements_(e.elements()), up_(up.begin(), up.end()) {
         COTERIE_ASSERT(up.size() == e.node_count());
         std::vector<unsigned> places(up.size(), 0);
@@ -117,14 +119,15 @@ public:
             if (each.is_node() && ++places[each.value] == 2) repeated_.push_back(each.value);
     }
 
-    [[nodiscard]] constexpr expected<double, expression_errc> find(std::size_t effort) {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> find(
+        std::size_t effort) {
         if (repeated_.size() >= 63 || std::uint64_t{1} << repeated_.size() > effort)
             return unexpected(expression_errc::too_complex);
         return decide(0);
     }
 
 private:
-    constexpr double decide(std::size_t next) {
+    COTERIE_DETAIL_CONSTEXPR double decide(std::size_t next) {
         if (next == repeated_.size()) return fold();
         double& up = up_[repeated_[next]];
         const double p = std::exchange(up, 1);
@@ -135,7 +138,7 @@ private:
         return total;
     }
 
-    constexpr double fold() {
+    COTERIE_DETAIL_CONSTEXPR double fold() {
         probability_.resize(elements_.size());
         for (std::size_t at = elements_.size(); at-- > 0;)
             probability_[at] = elements_[at].is_node() ? up_[elements_[at].value] : gate(at);
@@ -143,7 +146,7 @@ private:
     }
 
     // weighs_[w]: the probability that the members so far weigh w, or, at the threshold, at least that.
-    constexpr double gate(std::size_t at) {
+    COTERIE_DETAIL_CONSTEXPR double gate(std::size_t at) {
         const std::size_t threshold = elements_[at].value;
         weighs_.assign(threshold + 1, 0);
         weighs_[0] = 1;
@@ -192,35 +195,37 @@ template <class Leaf>
 
 }  // namespace detail
 
-constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(const expression& e,
-                                                                           std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<std::vector<node_set>, expression_errc> minimal_quorums(
+    const expression& e, std::size_t effort) {
     if (e.node_count() > node_set::max_nodes) return unexpected(expression_errc::too_many_nodes);
     const auto accepts = [&e](node_set set) { return e.is_quorum(set); };
     return detail::minimal_sets(e.node_count(), accepts, effort).list();
 }
 
 // A smallest quorum of the dual is a smallest set of failures that leaves no quorum.
-constexpr expected<unsigned, expression_errc> resilience(const expression& e, std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const expression& e,
+                                                                        std::size_t effort) {
     const auto fatal = cheapest_quorum(e.dual(), std::vector<double>(e.node_count(), 1), effort);
     if (!fatal.has_value()) return unexpected(fatal.error());
     return static_cast<unsigned>(fatal->nodes.size()) - 1;
 }
 
-constexpr expected<double, expression_errc> availability(const expression& e,
-                                                         std::span<const double> up,
-                                                         std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(const expression& e,
+                                                                        std::span<const double> up,
+                                                                        std::size_t effort) {
     return detail::availability_fold(e, up).find(effort);
 }
 
-constexpr expression by_zone(const expression& e, std::span<const std::string> zones) {
+COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
+                                            std::span<const std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     auto made = detail::substitute(e, [zones](unsigned node) { return expression(zones[node]); });
     COTERIE_ASSERT(made.has_value());
     return *std::move(made);
 }
 
-constexpr expected<expression, expression_errc> behind_zones(const expression& e,
-                                                             std::span<const std::string> zones) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
+    const expression& e, std::span<const std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     return detail::substitute(
         e, [&](unsigned node) { return expression(zones[node]) * expression(e.names()[node]); });

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 
@@ -23,7 +24,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 ///
 /// A row has `columns` members. The dual takes one member of every row. Errors: no_members; threshold_out_of_range if
 /// the members do not fill the rows. Source: Cheung, Ammar, Ahamad, "The grid protocol", TKDE 4(6), 1992.
-[[nodiscard]] constexpr expected<expression, expression_errc> grid(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> grid(
     const std::vector<expression>& members, std::size_t columns);
 
 /// Makes a tree: a quorum is the root and a quorum of one subtree.
@@ -34,7 +35,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 ///
 /// The root weighs as much as all subtrees but one. Source: Agrawal, El Abbadi, "An efficient and fault-tolerant
 /// solution for distributed mutual exclusion", TOCS 9(1), 1991.
-[[nodiscard]] constexpr expected<expression, expression_errc> tree(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> tree(
     const std::vector<expression>& members, std::size_t arity = 2);
 
 /// Makes a hierarchy: a quorum is a majority of majorities.
@@ -42,13 +43,13 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 /// The members form groups of `arity`, the groups form groups again, until one is left. Requires: arity >= 2. Errors:
 /// no_members; threshold_out_of_range if the number of members is no power of `arity`; too_deep. Source: Kumar,
 /// "Hierarchical quorum consensus", IEEE Trans. Computers 40(9), 1991.
-[[nodiscard]] constexpr expected<expression, expression_errc> hierarchy(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> hierarchy(
     const std::vector<expression>& members, std::size_t arity = 3);
 
 // --- details ---------------------------------------------------------------------------------------
 
-constexpr expected<expression, expression_errc> grid(const std::vector<expression>& members,
-                                                     std::size_t columns) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> grid(
+    const std::vector<expression>& members, std::size_t columns) {
     if (columns == 0 || members.size() % columns != 0)
         return unexpected(expression_errc::threshold_out_of_range);
     std::vector<expression> rows;
@@ -64,8 +65,8 @@ constexpr expected<expression, expression_errc> grid(const std::vector<expressio
 
 namespace detail {
 
-constexpr expected<expression, expression_errc> subtree(const std::vector<expression>& members,
-                                                        std::size_t arity, std::size_t root) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> subtree(
+    const std::vector<expression>& members, std::size_t arity, std::size_t root) {
     const std::size_t first = root * arity + 1;
     if (first >= members.size()) return members[root];
     if (first + arity > members.size()) return unexpected(expression_errc::threshold_out_of_range);
@@ -81,15 +82,15 @@ constexpr expected<expression, expression_errc> subtree(const std::vector<expres
 
 }  // namespace detail
 
-constexpr expected<expression, expression_errc> tree(const std::vector<expression>& members,
-                                                     std::size_t arity) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> tree(
+    const std::vector<expression>& members, std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
     if (members.empty()) return unexpected(expression_errc::no_members);
     return detail::subtree(members, arity, 0);
 }
 
-constexpr expected<expression, expression_errc> hierarchy(const std::vector<expression>& members,
-                                                          std::size_t arity) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> hierarchy(
+    const std::vector<expression>& members, std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
     if (members.empty()) return unexpected(expression_errc::no_members);
     std::vector<expression> level = members;

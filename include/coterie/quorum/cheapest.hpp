@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 
@@ -43,7 +44,7 @@ inline constexpr std::size_t default_effort = 1 << 20;
 /// An infinite price keeps a node out. If no quorum is left, the price is infinite and there are no nodes. Requires:
 /// a price for each node, none negative. Error: too_complex, only if a node stands in the expression twice.
 /// Complexity: for one fold O(e log e) in the elements, for weighted gates O(members * threshold).
-[[nodiscard]] constexpr expected<priced_quorum, expression_errc> cheapest_quorum(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quorum(
     const expression& e, std::span<const double> prices, std::size_t effort = default_effort);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -61,11 +62,11 @@ public:
         std::size_t at;
     };
 
-    constexpr void clear() noexcept { candidates_.clear(); }
-    constexpr void add(candidate c) { candidates_.push_back(c); }
+    COTERIE_DETAIL_CONSTEXPR void clear() noexcept { candidates_.clear(); }
+    COTERIE_DETAIL_CONSTEXPR void add(candidate c) { candidates_.push_back(c); }
 
     /// Chooses candidates that weigh `threshold`; returns what they cost.
-    constexpr double choose(std::uint32_t threshold) {
+    COTERIE_DETAIL_CONSTEXPR double choose(std::uint32_t threshold) {
         const bool unit = std::ranges::all_of(candidates_, [](auto& c) { return c.weight == 1; });
         if (!unit) return choose_weighted(threshold);
         const auto cheaper = [](const candidate& a, const candidate& b) {
@@ -88,7 +89,7 @@ public:
 
 private:
     // A knapsack: least_[w] is the price of a weight of w at least, from the candidates so far.
-    constexpr double choose_weighted(std::uint32_t threshold) {
+    COTERIE_DETAIL_CONSTEXPR double choose_weighted(std::uint32_t threshold) {
         least_.resize(threshold + 1);
         std::fill(least_.begin(), least_.end(), infinite);
         least_[0] = 0;
@@ -122,13 +123,13 @@ private:
 /// Cheapest quorums of one expression at many prices.
 class cheapest_finder {
 public:
-    constexpr explicit cheapest_finder(const expression& e)
+    COTERIE_DETAIL_CONSTEXPR explicit cheapest_finder(const expression& e)
         : elements_(e.elements().begin(), e.elements().end()), places_(e.node_count(), 0) {
         for (const element& each : elements_)
             if (each.is_node()) ++places_[each.value];
     }
 
-    [[nodiscard]] constexpr expected<priced_quorum, expression_errc> find(
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> find(
         std::span<const double> prices, std::size_t effort) {
         COTERIE_ASSERT(prices.size() == places_.size());
         prices_ = prices;
@@ -148,7 +149,7 @@ public:
 private:
     // Looks for a quorum that is cheaper than best_, where nodes that are decided cost nothing (in, and
     // paid for) or too much (out).
-    constexpr bool search(double paid) {
+    COTERIE_DETAIL_CONSTEXPR bool search(double paid) {
         if (effort_ == 0) return false;
         --effort_;
         const double bound = paid + fold();
@@ -174,7 +175,7 @@ private:
         return done;
     }
 
-    constexpr double choose_at(std::size_t at) {
+    COTERIE_DETAIL_CONSTEXPR double choose_at(std::size_t at) {
         choice_.clear();
         for_each_member(elements_, at, [this](std::size_t member) {
             choice_.add({price_of_[member], elements_[member].weight, member});
@@ -182,7 +183,7 @@ private:
         return choice_.choose(elements_[at].value);
     }
 
-    constexpr double fold() {
+    COTERIE_DETAIL_CONSTEXPR double fold() {
         price_of_.resize(elements_.size());
         for (std::size_t at = elements_.size(); at-- > 0;)
             price_of_[at] = elements_[at].is_node() ? shares_[elements_[at].value] : choose_at(at);
@@ -190,7 +191,7 @@ private:
     }
 
     // The nodes of the quorum that fold() priced.
-    constexpr std::vector<unsigned> collect() {
+    COTERIE_DETAIL_CONSTEXPR std::vector<unsigned> collect() {
         std::vector<unsigned> nodes;
         nodes.reserve(places_.size());
         wanted_.assign(elements_.size(), false);
@@ -224,9 +225,8 @@ private:
 
 }  // namespace detail
 
-constexpr expected<priced_quorum, expression_errc> cheapest_quorum(const expression& e,
-                                                                   std::span<const double> prices,
-                                                                   std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quorum(
+    const expression& e, std::span<const double> prices, std::size_t effort) {
     return detail::cheapest_finder(e).find(prices, effort);
 }
 

@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
@@ -130,7 +131,8 @@ enum class delay_errc : std::uint8_t {
 class empirical {
 public:
     /// Makes a distribution of samples in any order. Errors: no_samples, not_a_delay. Complexity: linear.
-    [[nodiscard]] static constexpr expected<empirical, delay_errc> from(std::vector<delay> samples);
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<empirical, delay_errc> from(
+        std::vector<delay> samples);
 
     /// \copydoc constant_delay::operator()
     template <random_bit_generator G>
@@ -138,13 +140,14 @@ public:
         return sorted_[coterie::detail::index_below(random, sorted_.size())];
     }
     /// Returns the share of samples that are at most t. Complexity: logarithmic.
-    [[nodiscard]] constexpr double cdf(delay t) const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR double cdf(delay t) const noexcept;
 
     /// Returns the samples in ascending order. There is at least one.
     [[nodiscard]] constexpr const std::vector<delay>& samples() const noexcept { return sorted_; }
 
 private:
-    constexpr explicit empirical(std::vector<delay> sorted) noexcept : sorted_(std::move(sorted)) {}
+    COTERIE_DETAIL_CONSTEXPR explicit empirical(std::vector<delay> sorted) noexcept
+        : sorted_(std::move(sorted)) {}
 
     std::vector<delay> sorted_;
 };
@@ -191,7 +194,7 @@ constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noe
 
 /// Sorts delays that are not negative, in linear time. That is several times as fast as std::sort.
 /// The upper half of a key tells almost all random delays apart, so only ties are sorted by the lower half.
-constexpr void sort_delays(std::vector<delay>& delays) {
+COTERIE_DETAIL_CONSTEXPR void sort_delays(std::vector<delay>& delays) {
     constexpr std::size_t short_run = 64;
     std::vector<delay> scratch(delays.size(), delay::zero());
     radix_sort<32>(delays, scratch);
@@ -211,7 +214,8 @@ constexpr void sort_delays(std::vector<delay>& delays) {
 }
 
 /// How many of sorted delays are at most t.
-constexpr std::size_t count_up_to(const std::vector<delay>& sorted, delay t) noexcept {
+COTERIE_DETAIL_CONSTEXPR std::size_t count_up_to(const std::vector<delay>& sorted,
+                                                 delay t) noexcept {
     const auto end = std::ranges::partition_point(sorted, [t](delay d) { return d <= t; });
     return static_cast<std::size_t>(end - sorted.begin());
 }
@@ -237,7 +241,8 @@ constexpr double pareto::cdf(delay t) const noexcept {
     return t <= minimum ? 0 : 1 - detail::exponential_of(alpha * detail::natural_log(minimum / t));
 }
 
-constexpr expected<empirical, delay_errc> empirical::from(std::vector<delay> samples) {
+COTERIE_DETAIL_CONSTEXPR expected<empirical, delay_errc> empirical::from(
+    std::vector<delay> samples) {
     if (samples.empty()) return unexpected(delay_errc::no_samples);
     for (const delay d : samples)
         if (!detail::is_delay(d)) return unexpected(delay_errc::not_a_delay);
@@ -245,7 +250,7 @@ constexpr expected<empirical, delay_errc> empirical::from(std::vector<delay> sam
     return empirical(std::move(samples));
 }
 
-constexpr double empirical::cdf(delay t) const noexcept {
+COTERIE_DETAIL_CONSTEXPR double empirical::cdf(delay t) const noexcept {
     return static_cast<double>(detail::count_up_to(sorted_, t)) /
            static_cast<double>(sorted_.size());
 }

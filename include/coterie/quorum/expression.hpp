@@ -24,6 +24,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/node_set.hpp>
@@ -91,19 +92,19 @@ struct element {
 class expression {
 public:
     /// Makes an expression of one node.
-    constexpr explicit expression(std::string_view name)
+    COTERIE_DETAIL_CONSTEXPR explicit expression(std::string_view name)
         : names_(1, std::string(name)), elements_(1, element{0, 1, 1}) {}
 
     /// Combines two expressions: a quorum of a or one of b is enough. Requires: the result keeps the limits above.
-    friend constexpr expression operator+(const expression& a, const expression& b);
+    friend COTERIE_DETAIL_CONSTEXPR expression operator+(const expression& a, const expression& b);
     /// Combines two expressions: it takes a quorum of a and one of b. Requires: the result keeps the limits above.
-    friend constexpr expression operator*(const expression& a, const expression& b);
+    friend COTERIE_DETAIL_CONSTEXPR expression operator*(const expression& a, const expression& b);
 
     /// Makes a gate of members with weights. Those at work must weigh at least `threshold`.
     ///
     /// Errors: no_members, threshold_out_of_range, weight_out_of_range, too_large, too_deep. Complexity: linear in
     /// the elements, plus a sort of the names.
-    [[nodiscard]] static constexpr expected<expression, expression_errc> gate(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> gate(
         std::span<const expression> members, std::span<const std::uint32_t> weights,
         std::uint32_t threshold);
 
@@ -111,11 +112,11 @@ public:
     [[nodiscard]] constexpr const std::vector<std::string>& names() const noexcept {
         return names_;
     }
-    [[nodiscard]] constexpr unsigned node_count() const noexcept {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR unsigned node_count() const noexcept {
         return static_cast<unsigned>(names_.size());
     }
     /// Returns the number of the node of that name; node_count() if there is none.
-    [[nodiscard]] constexpr unsigned find(std::string_view name) const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR unsigned find(std::string_view name) const noexcept;
 
     /// Returns the structure in prefix order. The first element is the whole.
     [[nodiscard]] constexpr std::span<const element> elements() const noexcept { return elements_; }
@@ -133,17 +134,17 @@ public:
 
     /// Returns the expression of the smallest quorums that meet every quorum of this one. The dual of the dual is the
     /// same expression again.
-    [[nodiscard]] constexpr expression dual() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression dual() const;
 
     /// Returns the same expression over other nodes: those of `names`, numbered as there.
     ///
     /// Requires: every node of this expression is among them.
-    [[nodiscard]] constexpr expression over(std::vector<std::string> names) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression over(std::vector<std::string> names) const;
 
     /// Returns the text, as `parse` reads it.
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
-    friend constexpr bool operator==(const expression&, const expression&) = default;
+    friend bool operator==(const expression&, const expression&) = default;
 
 private:
     enum class operation : std::uint8_t {
@@ -154,18 +155,21 @@ private:
         weighted
     };
 
-    constexpr expression() = default;
+    COTERIE_DETAIL_CONSTEXPR expression() = default;
 
-    [[nodiscard]] static constexpr expression join(const expression& a, const expression& b,
-                                                   std::uint32_t threshold);
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expression join(const expression& a,
+                                                                  const expression& b,
+                                                                  std::uint32_t threshold);
     [[nodiscard]] constexpr unsigned member_count(std::size_t gate) const;
     [[nodiscard]] constexpr std::uint32_t total_weight(std::size_t gate) const;
-    [[nodiscard]] constexpr operation operation_of(std::size_t at) const;
-    [[nodiscard]] constexpr std::vector<std::uint32_t> take_names(
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR operation operation_of(std::size_t at) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::uint32_t> take_names(
         std::span<const expression> members);
-    constexpr void append_member(const expression& member, const std::uint32_t* numbers,
-                                 std::uint32_t weight, operation outer);
-    constexpr void append_text(std::string& out, std::size_t at, operation outer) const;
+    COTERIE_DETAIL_CONSTEXPR void append_member(const expression& member,
+                                                const std::uint32_t* numbers, std::uint32_t weight,
+                                                operation outer);
+    COTERIE_DETAIL_CONSTEXPR void append_text(std::string& out, std::size_t at,
+                                              operation outer) const;
     template <class Up>
     [[nodiscard]] constexpr bool holds(std::size_t at, const Up& up) const;
 
@@ -179,17 +183,17 @@ template <class Visit>
 constexpr void for_each_member(std::span<const element> elements, std::size_t gate, Visit visit);
 
 /// Makes a gate where any k of the members are enough. Errors: as of `expression::gate`.
-[[nodiscard]] constexpr expected<expression, expression_errc> choose(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> choose(
     std::uint32_t k, const std::vector<expression>& members);
 
 /// Makes a gate where one of the members is enough. Error: as of `expression::gate`.
-[[nodiscard]] constexpr expected<expression, expression_errc> any_of(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> any_of(
     const std::vector<expression>& members);
 /// Makes a gate where all members are needed. Error: as of `expression::gate`.
-[[nodiscard]] constexpr expected<expression, expression_errc> all_of(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> all_of(
     const std::vector<expression>& members);
 /// Makes a gate where more than half of the members are needed. Error: as of `expression::gate`.
-[[nodiscard]] constexpr expected<expression, expression_errc> majority(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> majority(
     const std::vector<expression>& members);
 
 /// A member of a weighted gate, and its weight.
@@ -201,12 +205,12 @@ struct weighted_member {
 /// Makes a gate whose members must together weigh `threshold`.
 ///
 /// Errors: as of `expression::gate`. Source: Gifford, "Weighted voting for replicated data", SOSP 1979.
-[[nodiscard]] constexpr expected<expression, expression_errc> weighted(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members);
 
 /// Returns nodes named prefix0, prefix1, and so on.
-[[nodiscard]] constexpr std::vector<expression> numbered_nodes(std::string_view prefix,
-                                                               unsigned count);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<expression> numbered_nodes(
+    std::string_view prefix, unsigned count);
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -215,7 +219,8 @@ namespace detail {
 /// Where each of some names stands: the first place of one that is there twice. Does not own them.
 class name_index {
 public:
-    explicit constexpr name_index(std::span<const std::string> names) : names_(names) {
+    explicit COTERIE_DETAIL_CONSTEXPR name_index(std::span<const std::string> names)
+        : names_(names) {
         for (std::uint32_t i = 0; i < names.size(); ++i) order_.push_back(i);
         std::sort(order_.begin(), order_.end(), [names](std::uint32_t a, std::uint32_t b) {
             const int order = names[a].compare(names[b]);
@@ -224,7 +229,7 @@ public:
     }
 
     /// The number of names where there is none. Complexity: logarithmic.
-    [[nodiscard]] constexpr std::uint32_t find(std::string_view name) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::uint32_t find(std::string_view name) const {
         const auto at = std::lower_bound(
             order_.begin(), order_.end(), name,
             [&](std::uint32_t i, std::string_view wanted) { return names_[i] < wanted; });
@@ -245,7 +250,7 @@ constexpr void for_each_member(std::span<const element> elements, std::size_t ga
     for (std::size_t at = gate + 1; at < end; at += elements[at].extent) visit(at);
 }
 
-constexpr expected<expression, expression_errc> expression::gate(
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> expression::gate(
     std::span<const expression> members, std::span<const std::uint32_t> weights,
     std::uint32_t threshold) {
     COTERIE_ASSERT(members.size() == weights.size());
@@ -287,7 +292,8 @@ constexpr expected<expression, expression_errc> expression::gate(
 }
 
 // The names of all members, numbered as they appear. Returns: the number of each name of each member.
-constexpr std::vector<std::uint32_t> expression::take_names(std::span<const expression> members) {
+COTERIE_DETAIL_CONSTEXPR std::vector<std::uint32_t> expression::take_names(
+    std::span<const expression> members) {
     std::vector<std::string> all;
     for (const expression& member : members)
         for (const std::string& name : member.names_) all.push_back(name);
@@ -302,8 +308,9 @@ constexpr std::vector<std::uint32_t> expression::take_names(std::span<const expr
 }
 
 // The members of an "any of" in an "any of" become its own, and so with "all of".
-constexpr void expression::append_member(const expression& member, const std::uint32_t* numbers,
-                                         std::uint32_t weight, operation outer) {
+COTERIE_DETAIL_CONSTEXPR void expression::append_member(const expression& member,
+                                                        const std::uint32_t* numbers,
+                                                        std::uint32_t weight, operation outer) {
     const bool same =
         (outer == operation::any || outer == operation::all) && member.operation_of(0) == outer;
     const std::size_t start = elements_.size();
@@ -315,8 +322,8 @@ constexpr void expression::append_member(const expression& member, const std::ui
     depth_ = std::max(depth_, member.depth_ + (same ? 0 : 1));
 }
 
-constexpr expression expression::join(const expression& a, const expression& b,
-                                      std::uint32_t threshold) {
+COTERIE_DETAIL_CONSTEXPR expression expression::join(const expression& a, const expression& b,
+                                                     std::uint32_t threshold) {
     const expression members[] = {a, b};
     constexpr std::uint32_t weights[] = {1, 1};
     auto joined = gate(members, weights, threshold);
@@ -324,15 +331,15 @@ constexpr expression expression::join(const expression& a, const expression& b,
     return *std::move(joined);
 }
 
-constexpr expression operator+(const expression& a, const expression& b) {
+COTERIE_DETAIL_CONSTEXPR expression operator+(const expression& a, const expression& b) {
     return expression::join(a, b, 1);
 }
 
-constexpr expression operator*(const expression& a, const expression& b) {
+COTERIE_DETAIL_CONSTEXPR expression operator*(const expression& a, const expression& b) {
     return expression::join(a, b, 2);
 }
 
-constexpr unsigned expression::find(std::string_view name) const noexcept {
+COTERIE_DETAIL_CONSTEXPR unsigned expression::find(std::string_view name) const noexcept {
     unsigned node = 0;
     while (node < names_.size() && names_[node] != name) ++node;
     return node;
@@ -350,7 +357,7 @@ constexpr std::uint32_t expression::total_weight(std::size_t gate) const {
     return total;
 }
 
-constexpr expression::operation expression::operation_of(std::size_t at) const {
+COTERIE_DETAIL_CONSTEXPR expression::operation expression::operation_of(std::size_t at) const {
     if (elements_[at].is_node()) return operation::node;
     const unsigned members = member_count(at);
     bool unit = true;
@@ -386,7 +393,7 @@ constexpr bool expression::is_quorum(std::span<const std::uint64_t> words) const
     });
 }
 
-constexpr expression expression::dual() const {
+COTERIE_DETAIL_CONSTEXPR expression expression::dual() const {
     expression result = *this;
     for (std::size_t at = 0; at < elements_.size(); ++at)
         if (!elements_[at].is_node())
@@ -394,7 +401,7 @@ constexpr expression expression::dual() const {
     return result;
 }
 
-constexpr expression expression::over(std::vector<std::string> names) const {
+COTERIE_DETAIL_CONSTEXPR expression expression::over(std::vector<std::string> names) const {
     expression result = *this;
     result.names_ = std::move(names);
     const detail::name_index index(result.names_);
@@ -406,13 +413,14 @@ constexpr expression expression::over(std::vector<std::string> names) const {
     return result;
 }
 
-constexpr std::string expression::to_string() const {
+COTERIE_DETAIL_CONSTEXPR std::string expression::to_string() const {
     std::string text;
     append_text(text, 0, operation::any);
     return text;
 }
 
-constexpr void expression::append_text(std::string& out, std::size_t at, operation outer) const {
+COTERIE_DETAIL_CONSTEXPR void expression::append_text(std::string& out, std::size_t at,
+                                                      operation outer) const {
     const operation kind = operation_of(at);
     if (kind == operation::node) {
         out += names_[elements_[at].value];
@@ -438,31 +446,34 @@ constexpr void expression::append_text(std::string& out, std::size_t at, operati
 namespace detail {
 
 /// Members of weight 1 each.
-constexpr expected<expression, expression_errc> unit_gate(std::span<const expression> members,
-                                                          std::uint32_t threshold) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> unit_gate(
+    std::span<const expression> members, std::uint32_t threshold) {
     return expression::gate(members, std::vector<std::uint32_t>(members.size(), 1), threshold);
 }
 
 }  // namespace detail
 
-constexpr expected<expression, expression_errc> choose(std::uint32_t k,
-                                                       const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> choose(
+    std::uint32_t k, const std::vector<expression>& members) {
     return detail::unit_gate(members, k);
 }
 
-constexpr expected<expression, expression_errc> any_of(const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> any_of(
+    const std::vector<expression>& members) {
     return detail::unit_gate(members, 1);
 }
 
-constexpr expected<expression, expression_errc> all_of(const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> all_of(
+    const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size()));
 }
 
-constexpr expected<expression, expression_errc> majority(const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> majority(
+    const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size() / 2 + 1));
 }
 
-constexpr expected<expression, expression_errc> weighted(
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members) {
     std::vector<expression> expressions;
     std::vector<std::uint32_t> weights;
@@ -473,7 +484,8 @@ constexpr expected<expression, expression_errc> weighted(
     return expression::gate(expressions, weights, threshold);
 }
 
-constexpr std::vector<expression> numbered_nodes(std::string_view prefix, unsigned count) {
+COTERIE_DETAIL_CONSTEXPR std::vector<expression> numbered_nodes(std::string_view prefix,
+                                                                unsigned count) {
     std::vector<expression> nodes;
     for (unsigned i = 0; i < count; ++i) {
         std::string name(prefix);

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/delay.hpp>
@@ -181,7 +182,7 @@ public:
     constexpr void append_to(Out& out) const;
 
 private:
-    constexpr pacelc() = default;
+    COTERIE_DETAIL_CONSTEXPR pacelc() = default;
 
     template <class Read, class Write>
     static constexpr pacelc judge_zones(const Read& reads, const Write& writes, bool consistent,

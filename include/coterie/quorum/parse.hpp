@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 
@@ -96,12 +97,13 @@ inline constexpr std::size_t max_text = std::size_t{1} << 18;
 /// Reads an expression. Nodes get numbers in the order in which they appear.
 ///
 /// Complexity: linear in the text, plus a sort of the names.
-[[nodiscard]] constexpr expected<expression, syntax_error> parse(std::string_view text);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(
+    std::string_view text);
 
 /// Reads an expression over the nodes of `names`, numbered as there.
 ///
 /// Other names are the error unknown_node.
-[[nodiscard]] constexpr expected<expression, syntax_error> parse(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(
     std::string_view text, const std::vector<std::string>& names);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -111,11 +113,11 @@ namespace detail {
 /// Reads one text. Functions return false after `fail`, and leave what they read in `out`.
 class expression_parser {
 public:
-    constexpr expression_parser(std::string_view text, std::span<const std::string> names,
-                                bool any_name)
+    COTERIE_DETAIL_CONSTEXPR expression_parser(std::string_view text,
+                                               std::span<const std::string> names, bool any_name)
         : text_(text), names_(names), name_count_(names.size()), any_name_(any_name) {}
 
-    [[nodiscard]] constexpr expected<expression, syntax_error> read() {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> read() {
         std::vector<expression> whole;
         if (text_.size() > max_text) {
             at_ = max_text;
@@ -139,9 +141,9 @@ private:
     }
 
     // Appends the gate to `out`. `start` is where to point if it cannot be built.
-    constexpr bool add_gate(list& out, const list& members,
-                            const std::vector<std::uint32_t>& weights, std::uint32_t threshold,
-                            std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool add_gate(list& out, const list& members,
+                                           const std::vector<std::uint32_t>& weights,
+                                           std::uint32_t threshold, std::size_t start) {
         auto made = expression::gate(members, weights, threshold);
         if (made.has_value()) {
             out.push_back(*std::move(made));
@@ -155,13 +157,13 @@ private:
             default: return fail(syntax_errc::threshold_out_of_range, start);
         }
     }
-    constexpr bool add_gate(list& out, const list& members, std::uint32_t threshold,
-                            std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool add_gate(list& out, const list& members, std::uint32_t threshold,
+                                           std::size_t start) {
         return add_gate(out, members, std::vector<std::uint32_t>(members.size(), 1), threshold,
                         start);
     }
 
-    constexpr bool read_sum(list& out) {
+    COTERIE_DETAIL_CONSTEXPR bool read_sum(list& out) {
         const std::size_t start = at_;
         if (depth_ == max_depth) return fail(syntax_errc::too_deep);
         ++depth_;
@@ -173,7 +175,7 @@ private:
         return add_gate(out, members, 1, start);
     }
 
-    constexpr bool read_product(list& out) {
+    COTERIE_DETAIL_CONSTEXPR bool read_product(list& out) {
         const std::size_t start = at_;
         list members;
         do {
@@ -203,14 +205,15 @@ private:
         return true;
     }
 
-    constexpr bool read_majority(list& out, std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool read_majority(list& out, std::size_t start) {
         list members;
         return read_list(members) &&
                add_gate(out, members, static_cast<std::uint32_t>(members.size() / 2 + 1), start);
     }
 
     // choose2(a, b, c), or choose(2, a, b, c).
-    constexpr bool read_choose(list& out, std::size_t start, std::string_view digits) {
+    COTERIE_DETAIL_CONSTEXPR bool read_choose(list& out, std::size_t start,
+                                              std::string_view digits) {
         std::uint32_t k = 0;
         if (digits.empty()) {
             if (!read_number(k)) return false;
@@ -222,7 +225,7 @@ private:
         return read_list(members) && add_gate(out, members, k, start);
     }
 
-    constexpr bool read_weighted(list& out, std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool read_weighted(list& out, std::size_t start) {
         std::uint32_t threshold = 0;
         if (!read_number(threshold)) return false;
         list members;
@@ -237,7 +240,7 @@ private:
         return close() && add_gate(out, members, weights, threshold, start);
     }
 
-    constexpr bool read_list(list& out) {
+    COTERIE_DETAIL_CONSTEXPR bool read_list(list& out) {
         do {
             if (!read_sum(out)) return false;
         } while (take(','));
@@ -308,12 +311,12 @@ private:
 
 }  // namespace detail
 
-constexpr expected<expression, syntax_error> parse(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(std::string_view text) {
     return detail::expression_parser(text, {}, true).read();
 }
 
-constexpr expected<expression, syntax_error> parse(std::string_view text,
-                                                   const std::vector<std::string>& names) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(
+    std::string_view text, const std::vector<std::string>& names) {
     auto parsed = detail::expression_parser(text, names, false).read();
     if (parsed.has_value()) return parsed->over(names);
     return parsed;

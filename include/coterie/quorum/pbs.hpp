@@ -37,6 +37,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/share.hpp>
 #include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
@@ -143,20 +144,22 @@ public:
     /// Returns the probability that a read sees a write, or a later one, if it starts `t` after the acknowledgement.
     ///
     /// Requires: t >= 0. The interval is Wilson's.
-    [[nodiscard]] constexpr estimate<double> consistency(delay t) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<double> consistency(delay t) const;
 
     /// Returns how long after the acknowledgement a read sees the write with probability `p`.
     ///
     /// Requires: 0 < p < 1. The interval is between order statistics. It ends at infinity if there are too few trials
     /// to say.
-    [[nodiscard]] constexpr estimate<delay> time_to(double p) const { return quantile(stale_, p); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<delay> time_to(double p) const {
+        return quantile(stale_, p);
+    }
 
     /// Returns how long a read takes at most, with probability `q`. Requires: 0 < q < 1.
-    [[nodiscard]] constexpr estimate<delay> read_latency(double q) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<delay> read_latency(double q) const {
         return quantile(reads_, q);
     }
     /// Returns how long a write takes at most, with probability `q`. Requires: 0 < q < 1.
-    [[nodiscard]] constexpr estimate<delay> write_latency(double q) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<delay> write_latency(double q) const {
         return quantile(writes_, q);
     }
 
@@ -167,15 +170,17 @@ public:
     [[nodiscard]] constexpr double within_versions(unsigned k, delay t) const;
 
     /// Returns the number of trials.
-    [[nodiscard]] constexpr std::size_t trials() const noexcept { return stale_.size(); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t trials() const noexcept {
+        return stale_.size();
+    }
 
     /// Runs `trials` writes, each followed by a read. See simulate().
     template <wars_model M, random_bit_generator G>
     constexpr staleness(const nrw& c, const M& model, std::size_t trials, G&& random);
 
 private:
-    [[nodiscard]] static constexpr estimate<delay> quantile(const std::vector<delay>& sorted,
-                                                            double q);
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR estimate<delay> quantile(
+        const std::vector<delay>& sorted, double q);
 
     // In ascending order: how long the write of a trial stays unseen, and the latencies.
     std::vector<delay> stale_;
@@ -256,7 +261,7 @@ struct trial {
 
 }  // namespace detail
 
-constexpr estimate<double> staleness::consistency(delay t) const {
+COTERIE_DETAIL_CONSTEXPR estimate<double> staleness::consistency(delay t) const {
     const auto n = static_cast<double>(trials());
     const double p = static_cast<double>(detail::count_up_to(stale_, t)) / n;
     const double z2 = detail::z95 * detail::z95;
@@ -266,7 +271,8 @@ constexpr estimate<double> staleness::consistency(delay t) const {
     return {p, std::min(p, middle - half), std::max(p, middle + half)};
 }
 
-constexpr estimate<delay> staleness::quantile(const std::vector<delay>& sorted, double q) {
+COTERIE_DETAIL_CONSTEXPR estimate<delay> staleness::quantile(const std::vector<delay>& sorted,
+                                                             double q) {
     COTERIE_ASSERT(0 < q && q < 1);
     const auto n = static_cast<double>(sorted.size());
     const double middle = detail::unfused(n * q);

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/analysis.hpp>
 #include <coterie/quorum/cheapest.hpp>
@@ -52,7 +53,7 @@ struct system_error {
     template <class Out>
     constexpr void append_to(Out& out) const;
 
-    friend constexpr bool operator==(const system_error&, const system_error&) = default;
+    friend bool operator==(const system_error&, const system_error&) = default;
 };
 
 /// An expression for reads and one for writes, whose quorums always meet.
@@ -61,11 +62,13 @@ struct system_error {
 class quorum_system {
 public:
     /// Makes a system of its reads. The writes are their dual.
-    [[nodiscard]] static constexpr quorum_system from_reads(const expression& reads) {
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR quorum_system
+    from_reads(const expression& reads) {
         return {reads, reads.dual()};
     }
     /// Makes a system of its writes. The reads are their dual.
-    [[nodiscard]] static constexpr quorum_system from_writes(const expression& writes) {
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR quorum_system
+    from_writes(const expression& writes) {
         return {writes.dual(), writes};
     }
 
@@ -74,7 +77,7 @@ public:
     /// Nodes have the numbers that they have in `reads`; those that stand only in `writes` follow. Complexity: linear
     /// if the sides differ only in thresholds, or if their sizes decide. Otherwise it is a search that grows
     /// exponentially with the nodes, and gives up after `effort` steps.
-    [[nodiscard]] static constexpr expected<quorum_system, system_error> make(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<quorum_system, system_error> make(
         const expression& reads, const expression& writes, std::size_t effort = default_effort);
 
     /// Returns the expression for reads. Both sides have the same nodes.
@@ -85,12 +88,14 @@ public:
     [[nodiscard]] constexpr const std::vector<std::string>& names() const noexcept {
         return reads_.names();
     }
-    [[nodiscard]] constexpr unsigned node_count() const noexcept { return reads_.node_count(); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR unsigned node_count() const noexcept {
+        return reads_.node_count();
+    }
 
-    friend constexpr bool operator==(const quorum_system&, const quorum_system&) = default;
+    friend bool operator==(const quorum_system&, const quorum_system&) = default;
 
 private:
-    constexpr quorum_system(expression reads, expression writes)
+    COTERIE_DETAIL_CONSTEXPR quorum_system(expression reads, expression writes)
         : reads_(std::move(reads)), writes_(std::move(writes)) {}
 
     expression reads_;
@@ -100,7 +105,7 @@ private:
 /// Returns how many nodes may fail, with a read quorum and a write quorum left.
 ///
 /// Error: too_complex, only if a node stands in an expression twice.
-[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(
     const quorum_system& system, std::size_t effort = default_effort);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -143,7 +148,8 @@ public:
     };
     using words = std::vector<std::uint64_t>;
 
-    constexpr disjoint_pair(const expression& reads, const expression& writes, std::size_t effort)
+    COTERIE_DETAIL_CONSTEXPR disjoint_pair(const expression& reads, const expression& writes,
+                                           std::size_t effort)
         : reads_(reads),
           writes_(writes),
           effort_(effort),
@@ -171,13 +177,16 @@ public:
     }
 
     /// What was found, with no node that is not needed.
-    [[nodiscard]] constexpr std::vector<std::string> read() const { return trim(reads_, read_); }
-    [[nodiscard]] constexpr std::vector<std::string> write() const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::string> read() const {
+        return trim(reads_, read_);
+    }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::string> write() const {
         return trim(writes_, may_write_);
     }
 
 private:
-    [[nodiscard]] static constexpr std::vector<std::string> trim(const expression& e, words set) {
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR std::vector<std::string> trim(const expression& e,
+                                                                                words set) {
         std::vector<std::string> names;
         for (unsigned node = 0; node < e.node_count(); ++node) {
             std::uint64_t& word = set[node / 64];
@@ -200,7 +209,7 @@ private:
 };
 
 /// Whether a read quorum and a write quorum are together larger than all nodes.
-constexpr bool too_large_to_miss(const expression& reads, const expression& writes) {
+COTERIE_DETAIL_CONSTEXPR bool too_large_to_miss(const expression& reads, const expression& writes) {
     const std::vector<double> ones(reads.node_count(), 1);
     const auto read = cheapest_quorum(reads, ones, 1);
     const auto write = cheapest_quorum(writes, ones, 1);
@@ -210,9 +219,8 @@ constexpr bool too_large_to_miss(const expression& reads, const expression& writ
 
 }  // namespace detail
 
-constexpr expected<quorum_system, system_error> quorum_system::make(const expression& reads,
-                                                                    const expression& writes,
-                                                                    std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<quorum_system, system_error> quorum_system::make(
+    const expression& reads, const expression& writes, std::size_t effort) {
     std::vector<std::string> names = reads.names();
     for (const std::string& name : writes.names())
         if (reads.find(name) == reads.node_count()) names.push_back(name);
@@ -231,8 +239,8 @@ constexpr expected<quorum_system, system_error> quorum_system::make(const expres
     return unexpected(system_error{system_errc::no_intersection, pair.read(), pair.write()});
 }
 
-constexpr expected<unsigned, expression_errc> resilience(const quorum_system& system,
-                                                         std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const quorum_system& system,
+                                                                        std::size_t effort) {
     const auto reads = resilience(system.reads(), effort);
     if (!reads.has_value()) return reads;
     const auto writes = resilience(system.writes(), effort);

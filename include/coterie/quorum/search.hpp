@@ -22,6 +22,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/optimize.hpp>
@@ -112,7 +113,7 @@ inline constexpr std::size_t max_search_nodes = 5;
 /// Makes the canonical expressions over every subset of some nodes.
 class expression_lister {
 public:
-    constexpr explicit expression_lister(const std::vector<std::string>& names)
+    COTERIE_DETAIL_CONSTEXPR explicit expression_lister(const std::vector<std::string>& names)
         : over_(std::size_t{1} << names.size()) {
         for (std::size_t set = 1; set < over_.size(); ++set) {
             if ((set & (set - 1)) == 0) {
@@ -126,7 +127,8 @@ public:
     }
 
     /// The expressions in which exactly the nodes of `set` stand.
-    [[nodiscard]] constexpr const std::vector<expression>& over(std::size_t set) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const std::vector<expression>& over(
+        std::size_t set) const {
         return over_[set];
     }
 
@@ -152,7 +154,7 @@ private:
     }
 
     // Every choice of an expression for each part, under every threshold.
-    constexpr void combine(std::size_t whole) {
+    COTERIE_DETAIL_CONSTEXPR void combine(std::size_t whole) {
         if (members_.size() < parts_.size()) {
             for (const expression& member : over_[parts_[members_.size()]]) {
                 members_.push_back(member);

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/cheapest.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
@@ -62,9 +63,9 @@ struct workload {
     ///
     /// Fractions must be from 0 to 1, weights and capacities above 0 and finite, and latencies not negative. There
     /// must be a profile for each node, or none at all.
-    [[nodiscard]] constexpr bool valid_for(unsigned node_count) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR bool valid_for(unsigned node_count) const;
 
-    friend constexpr bool operator==(const workload&, const workload&) = default;
+    friend bool operator==(const workload&, const workload&) = default;
 };
 
 /// A time in seconds with fractions, for mean values.
@@ -76,7 +77,7 @@ struct weighted_quorum {
     std::vector<unsigned> nodes;
     double probability;
 
-    friend constexpr bool operator==(const weighted_quorum&, const weighted_quorum&) = default;
+    friend bool operator==(const weighted_quorum&, const weighted_quorum&) = default;
 };
 
 /// Says how often each read quorum and each write quorum is asked.
@@ -87,7 +88,8 @@ public:
     /// Makes a strategy. Probabilities count relative to their sum.
     ///
     /// Requires: on each side at least one quorum with a positive probability.
-    constexpr strategy(std::vector<weighted_quorum> reads, std::vector<weighted_quorum> writes)
+    COTERIE_DETAIL_CONSTEXPR strategy(std::vector<weighted_quorum> reads,
+                                      std::vector<weighted_quorum> writes)
         : reads_(normalized(std::move(reads))), writes_(normalized(std::move(writes))) {}
 
     /// Returns the read quorums with a positive probability. Their probabilities add up to 1.
@@ -110,12 +112,12 @@ public:
         return sample(writes_, uniform_real(random));
     }
 
-    friend constexpr bool operator==(const strategy&, const strategy&) = default;
+    friend bool operator==(const strategy&, const strategy&) = default;
 
 private:
-    [[nodiscard]] static constexpr std::vector<weighted_quorum> normalized(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR std::vector<weighted_quorum> normalized(
         std::vector<weighted_quorum> quorums);
-    [[nodiscard]] static constexpr const std::vector<unsigned>& sample(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR const std::vector<unsigned>& sample(
         const std::vector<weighted_quorum>& quorums, double at);
 
     std::vector<weighted_quorum> reads_;
@@ -140,19 +142,21 @@ struct measures {
 /// Returns what a strategy costs under a workload.
 ///
 /// Requires: a valid workload, and quorums of the system.
-[[nodiscard]] constexpr measures evaluate(const quorum_system& system, const workload& work,
-                                          const strategy& chosen);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR measures evaluate(const quorum_system& system,
+                                                         const workload& work,
+                                                         const strategy& chosen);
 
 /// Returns how busy each node is when one request arrives in a unit of time.
 ///
 /// `fraction` is the part of the requests that are reads.
-[[nodiscard]] constexpr std::vector<double> node_loads(const quorum_system& system,
-                                                       const workload& work, const strategy& chosen,
-                                                       double fraction);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<double> node_loads(const quorum_system& system,
+                                                                      const workload& work,
+                                                                      const strategy& chosen,
+                                                                      double fraction);
 
 // --- details ---------------------------------------------------------------------------------------
 
-constexpr bool workload::valid_for(unsigned node_count) const {
+COTERIE_DETAIL_CONSTEXPR bool workload::valid_for(unsigned node_count) const {
     const auto positive = [](double x) { return x > 0 && x < detail::infinite; };
     const auto good_share = [&](const read_share& share) {
         return share.fraction >= 0 && share.fraction <= 1 && positive(share.weight);
@@ -165,7 +169,8 @@ constexpr bool workload::valid_for(unsigned node_count) const {
            std::ranges::all_of(reads, good_share) && std::ranges::all_of(nodes, good_node);
 }
 
-constexpr std::vector<weighted_quorum> strategy::normalized(std::vector<weighted_quorum> quorums) {
+COTERIE_DETAIL_CONSTEXPR std::vector<weighted_quorum> strategy::normalized(
+    std::vector<weighted_quorum> quorums) {
     std::erase_if(quorums, [](const weighted_quorum& q) { return !(q.probability > 0); });
     COTERIE_ASSERT(!quorums.empty());
     double sum = 0;
@@ -174,8 +179,8 @@ constexpr std::vector<weighted_quorum> strategy::normalized(std::vector<weighted
     return quorums;
 }
 
-constexpr const std::vector<unsigned>& strategy::sample(const std::vector<weighted_quorum>& quorums,
-                                                        double at) {
+COTERIE_DETAIL_CONSTEXPR const std::vector<unsigned>& strategy::sample(
+    const std::vector<weighted_quorum>& quorums, double at) {
     std::size_t i = 0;
     while (i + 1 < quorums.size() && at >= quorums[i].probability) at -= quorums[i++].probability;
     return quorums[i].nodes;
@@ -183,13 +188,14 @@ constexpr const std::vector<unsigned>& strategy::sample(const std::vector<weight
 
 namespace detail {
 
-constexpr node_profile profile_of(const workload& work, unsigned node) {
+COTERIE_DETAIL_CONSTEXPR node_profile profile_of(const workload& work, unsigned node) {
     return work.nodes.empty() ? node_profile{} : work.nodes[node];
 }
 
 /// Until the fastest of `nodes` hold a quorum; zero if they never do.
-constexpr std::chrono::nanoseconds latency_of(const expression& e, const workload& work,
-                                              const std::vector<unsigned>& nodes) {
+COTERIE_DETAIL_CONSTEXPR std::chrono::nanoseconds latency_of(const expression& e,
+                                                             const workload& work,
+                                                             const std::vector<unsigned>& nodes) {
     if (work.nodes.empty()) return {};
     std::vector<unsigned> order = nodes;
     std::ranges::sort(order, {}, [&work](unsigned node) { return work.nodes[node].latency; });
@@ -202,16 +208,18 @@ constexpr std::chrono::nanoseconds latency_of(const expression& e, const workloa
 }
 
 /// How often each node is in a quorum.
-constexpr std::vector<double> node_shares(const std::vector<weighted_quorum>& quorums,
-                                          std::size_t node_count) {
+COTERIE_DETAIL_CONSTEXPR std::vector<double> node_shares(
+    const std::vector<weighted_quorum>& quorums, std::size_t node_count) {
     std::vector<double> shares(node_count, 0);
     for (const weighted_quorum& q : quorums)
         for (const unsigned node : q.nodes) shares[node] += q.probability;
     return shares;
 }
 
-constexpr std::vector<double> node_loads(const workload& work, std::span<const double> reads,
-                                         std::span<const double> writes, double fraction) {
+COTERIE_DETAIL_CONSTEXPR std::vector<double> node_loads(const workload& work,
+                                                        std::span<const double> reads,
+                                                        std::span<const double> writes,
+                                                        double fraction) {
     std::vector<double> loads(reads.size());
     for (unsigned node = 0; node < loads.size(); ++node) {
         const node_profile profile = profile_of(work, node);
@@ -222,8 +230,8 @@ constexpr std::vector<double> node_loads(const workload& work, std::span<const d
     return loads;
 }
 
-constexpr mean_time mean_latency(const expression& e, const workload& work,
-                                 const std::vector<weighted_quorum>& quorums) {
+COTERIE_DETAIL_CONSTEXPR mean_time mean_latency(const expression& e, const workload& work,
+                                                const std::vector<weighted_quorum>& quorums) {
     double sum = 0;
     for (const weighted_quorum& q : quorums)
         sum += unfused(q.probability * mean_time(latency_of(e, work, q.nodes)).count());
@@ -231,7 +239,7 @@ constexpr mean_time mean_latency(const expression& e, const workload& work,
 }
 
 /// The sum of the weights, by which each is divided.
-constexpr double total_weight(const workload& work) {
+COTERIE_DETAIL_CONSTEXPR double total_weight(const workload& work) {
     double total = 0;
     for (const read_share& share : work.reads) total += share.weight;
     return total;
@@ -239,14 +247,15 @@ constexpr double total_weight(const workload& work) {
 
 }  // namespace detail
 
-constexpr std::vector<double> node_loads(const quorum_system& system, const workload& work,
-                                         const strategy& chosen, double fraction) {
+COTERIE_DETAIL_CONSTEXPR std::vector<double> node_loads(const quorum_system& system,
+                                                        const workload& work,
+                                                        const strategy& chosen, double fraction) {
     return detail::node_loads(work, detail::node_shares(chosen.reads(), system.node_count()),
                               detail::node_shares(chosen.writes(), system.node_count()), fraction);
 }
 
-constexpr measures evaluate(const quorum_system& system, const workload& work,
-                            const strategy& chosen) {
+COTERIE_DETAIL_CONSTEXPR measures evaluate(const quorum_system& system, const workload& work,
+                                           const strategy& chosen) {
     COTERIE_ASSERT(work.valid_for(system.node_count()));
     const auto reads = detail::node_shares(chosen.reads(), system.node_count());
     const auto writes = detail::node_shares(chosen.writes(), system.node_count());

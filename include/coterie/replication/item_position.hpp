@@ -23,7 +23,7 @@ struct reconciled_item {
     std::uint64_t token = 0;             ///< where the key is on the ring: its hash
     std::array<std::byte, IdSize> id{};  ///< names the key and its version: a digest of both
 
-    friend constexpr auto operator<=>(const reconciled_item&, const reconciled_item&) = default;
+    friend auto operator<=>(const reconciled_item&, const reconciled_item&) = default;
 };
 
 /// The position of an item in the order of comparison.

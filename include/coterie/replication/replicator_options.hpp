@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/crdt/anti_entropy_options.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
@@ -34,7 +35,7 @@ struct replicator_options {
         exchange{};  // NOLINT(readability-redundant-member-init): or g++ warns
 
     /// Returns the first option with an invalid value and what was expected, or null.
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
         for (const std::string& name : peers) {
             if (name.empty()) return "peers: expected no empty name";
         }

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
@@ -81,5 +82,11 @@ struct retry_environment {
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+template <class Clock, class Sleeper, class Random, class... Rest>
+retry_environment(Clock&, Sleeper&, Random&, Rest&...)
+    -> retry_environment<Clock, Sleeper, Random, Rest...>;
+#endif
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -21,6 +21,7 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
 
@@ -184,6 +185,12 @@ struct exponential_backoff {
     [[nodiscard]] constexpr const char* find_bad() const noexcept;
     friend bool operator==(const exponential_backoff&, const exponential_backoff&) = default;
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+constant_backoff(...) -> constant_backoff<>;
+linear_backoff(...) -> linear_backoff<>;
+exponential_backoff(...) -> exponential_backoff<>;
+#endif
 
 /// Says whether decorrelated jitter limits the ceiling or the delay to the cap.
 enum class clamp_order : std::uint8_t {

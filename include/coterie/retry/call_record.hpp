@@ -32,7 +32,7 @@ struct call_record {
         return result.has_value() || was_abandoned;
     }
 
-    friend constexpr bool operator==(const call_record&, const call_record&) = default;
+    friend bool operator==(const call_record&, const call_record&) = default;
 };
 
 /// What an idempotency table must know after a restart, beside its records.

@@ -22,6 +22,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/share.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/call_window.hpp>
@@ -70,6 +71,10 @@ struct breaker_options {
         return nullptr;
     }
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+breaker_options(...) -> breaker_options<>;
+#endif
 
 /// Says whether a breaker lets calls through.
 enum class breaker_state : std::uint8_t {

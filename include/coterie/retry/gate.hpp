@@ -13,6 +13,7 @@
 #include <optional>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/gate_outcome.hpp>  // IWYU pragma: export
@@ -82,6 +83,15 @@ struct rate_gate {
     }
     void leave(no_permit, steady_time, gate_outcome) const {}
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+template <class Breaker>
+breaker_gate(Breaker&) -> breaker_gate<Breaker>;
+template <class Throttle>
+throttle_gate(Throttle&) -> throttle_gate<Throttle>;
+template <class Bucket>
+rate_gate(Bucket&) -> rate_gate<Bucket>;
+#endif
 
 /// Makes a gate of a concurrency_limit.
 struct concurrency_gate {

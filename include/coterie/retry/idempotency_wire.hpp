@@ -13,6 +13,7 @@
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/retry/call_record.hpp>
@@ -72,7 +73,7 @@ private:
 /// Encodes a call_ledger: a version, two times in nanoseconds, the token.
 template <>
 struct coterie::codec<coterie::retry::call_ledger> {
-    static constexpr void encode(writer& w, const retry::call_ledger& x) {
+    static COTERIE_DETAIL_CONSTEXPR void encode(writer& w, const retry::call_ledger& x) {
         w.version(0);
         w.svarint(x.horizon.time_since_epoch().count());
         w.svarint(x.latest.time_since_epoch().count());

@@ -19,6 +19,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/backoff.hpp>
@@ -67,6 +68,10 @@ struct retry_policy {
         return nullptr;
     }
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+retry_policy(...) -> retry_policy<>;
+#endif
 
 /// The `retry_after` of a server that forbids a retry.
 ///

@@ -88,7 +88,7 @@ public:
                                               : sequence_verdict::forgotten;
     }
 
-    friend constexpr bool operator==(const sequence_window&, const sequence_window&) = default;
+    friend bool operator==(const sequence_window&, const sequence_window&) = default;
 
 private:
     friend codec<sequence_window>;

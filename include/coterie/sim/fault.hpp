@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/sim/detail/fault_operand_text.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/fault_kind.hpp>
@@ -47,7 +48,7 @@ struct fault {
     template <class Out>
     constexpr void append_what(Out& out) const;
 
-    friend constexpr bool operator==(const fault&, const fault&) = default;
+    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const fault&, const fault&) = default;
 };
 
 /// A list of faults. Their order matters only at equal times.
@@ -63,7 +64,7 @@ struct fault_script {
         }
     }
 
-    friend constexpr bool operator==(const fault_script&, const fault_script&) = default;
+    friend bool operator==(const fault_script&, const fault_script&) = default;
 };
 
 /// Calls `use(std::string_view)` with the name of each node in a fault.
@@ -76,7 +77,7 @@ constexpr void for_each_node(const fault& f, Use use) {
 }
 
 /// Returns the index of the first fault with an unknown node, if there is one.
-[[nodiscard]] constexpr std::optional<std::size_t> find_unknown_node(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<std::size_t> find_unknown_node(
     const fault_script& script, std::span<const std::string> nodes) {
     for (std::size_t i = 0; i < script.faults.size(); ++i) {
         bool known = true;

@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/sim/detail/fault_operand_text.hpp>
 #include <coterie/sim/duration_text.hpp>
@@ -41,12 +42,12 @@ inline constexpr std::size_t max_script_faults = 10'000;
 /// Lines end in LF, CRLF or CR. A byte order mark is ignored. Times, rates and drifts may have a decimal point.
 ///
 /// Complexity: linear in the text, and that of a sort for the nodes of a partition.
-[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
     std::string_view text);
 
 /// Reads a fault script for nodes with these names. Errors: also unknown_node for another name, and whole_cluster for a
 /// partition that leaves them all in one group.
-[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes);
 
 // --- details ---------------------------------------------------------------------------------------
@@ -66,7 +67,7 @@ struct script_word {
 }
 
 /// The words of a line, up to a comment.
-[[nodiscard]] constexpr std::vector<script_word> words_of(std::string_view line) {
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<script_word> words_of(std::string_view line) {
     line = line.substr(0, line.find('#'));
     std::vector<script_word> words;
     for (std::size_t at = 0; at < line.size();) {
@@ -174,7 +175,7 @@ private:
     }
 
     /// The first of the next words that repeats one of them; past the end if there is none.
-    [[nodiscard]] constexpr std::size_t repeated_name() const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t repeated_name() const {
         std::vector<std::size_t> order;
         for (std::size_t i = at_; i < words_.size(); ++i)
             if (words_[i].text != "|") order.push_back(i);
@@ -188,7 +189,7 @@ private:
         return first;
     }
 
-    constexpr bool read_groups() {
+    COTERIE_DETAIL_CONSTEXPR bool read_groups() {
         const std::size_t repeated = repeated_name(), first = at_;
         for (;;) {
             result.groups.emplace_back();
@@ -259,7 +260,7 @@ private:
 
 /// The fault of a line that has words. Of the ways in which no kind fits it, that which got furthest is the
 /// error.
-[[nodiscard]] constexpr expected<fault, script_error> read_fault(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault, script_error> read_fault(
     std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
     if (words[0].text != "at" && words[0].text != "from")
         return unexpected(script_error{script_errc::expected_at, line, words[0].column});
@@ -298,7 +299,7 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
 }
 
 /// Adds the fault of a line to a script.
-[[nodiscard]] constexpr std::optional<script_error> add_fault(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<script_error> add_fault(
     fault_script& script, std::span<const script_word> words, std::size_t line,
     const std::vector<std::string>* nodes) {
     if (script.faults.size() == max_script_faults)
@@ -309,7 +310,7 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
     return {};
 }
 
-[[nodiscard]] constexpr expected<fault_script, script_error> read_fault_script(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> read_fault_script(
     std::string_view text, const std::vector<std::string>* nodes) {
     fault_script script;
     const auto error =
@@ -322,11 +323,12 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
 
 }  // namespace detail
 
-constexpr expected<fault_script, script_error> parse_fault_script(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
+    std::string_view text) {
     return detail::read_fault_script(text, nullptr);
 }
 
-constexpr expected<fault_script, script_error> parse_fault_script(
+COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes) {
     std::vector<std::string> names(nodes.begin(), nodes.end());
     std::sort(names.begin(), names.end());

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/sim/detail/moved_names.hpp>  // IWYU pragma: export
@@ -49,7 +50,7 @@ struct scenario_setup {
         faults.append_to(out);
     }
 
-    friend constexpr bool operator==(const scenario_setup&, const scenario_setup&) = default;
+    friend bool operator==(const scenario_setup&, const scenario_setup&) = default;
 
 private:
     template <class Out>
@@ -64,7 +65,7 @@ private:
 ///
 /// The three numbers come first, in any order and each at most once, then the faults. Errors: expected_number for a
 /// number that is missing or too large, and those of parse_fault_script().
-[[nodiscard]] constexpr expected<scenario_setup, script_error> parse_scenario_setup(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
     std::string_view text);
 
 /// The result of a run.
@@ -78,7 +79,8 @@ struct scenario_result {
     /// The number of events of the world.
     std::uint64_t events = 0;
 
-    friend constexpr bool operator==(const scenario_result&, const scenario_result&) = default;
+    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const scenario_result&,
+                                                    const scenario_result&) = default;
 };
 
 /// Returns whether two runs failed in the same way. The texts before the colon must be equal.
@@ -153,7 +155,8 @@ private:
 
 }  // namespace detail
 
-constexpr expected<scenario_setup, script_error> parse_scenario_setup(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
+    std::string_view text) {
     scenario_setup setup;
     detail::setup_reader numbers(setup);
     const auto error = detail::for_each_line(

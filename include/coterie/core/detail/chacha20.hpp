@@ -12,6 +12,7 @@
 #include <utility>
 
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 
 #if defined(__GNUC__)
 #define COTERIE_DETAIL_INLINE [[gnu::always_inline]] inline
@@ -45,8 +46,8 @@ COTERIE_DETAIL_INLINE void chacha20_swap(Vector& a, Vector& b,
                                          std::index_sequence<Lane...>) noexcept {
     constexpr std::size_t lanes = sizeof...(Lane);
     const Vector low =
-        __builtin_shufflevector(a, b, ((Lane & Step) == 0 ? Lane : lanes + Lane - Step)...);
-    b = __builtin_shufflevector(a, b, ((Lane & Step) == 0 ? Lane + Step : lanes + Lane)...);
+        COTERIE_DETAIL_SHUFFLE(a, b, ((Lane & Step) == 0 ? Lane : lanes + Lane - Step)...);
+    b = COTERIE_DETAIL_SHUFFLE(a, b, ((Lane & Step) == 0 ? Lane + Step : lanes + Lane)...);
     a = low;
 }
 

@@ -5,7 +5,9 @@
 //
 // IWYU pragma: always_keep
 
-#if !defined(__cpp_concepts) || __cpp_concepts < 201907L
+// Older compilers accept -std=c++20, but lack parts of it.
+#if !defined(__cpp_concepts) || __cpp_concepts < 201907L || \
+    (defined(__GNUC__) && __cplusplus < 202002L) || (defined(__clang__) && __clang_major__ < 16)
 #error \
     "coterie needs C++20. Compile with -std=c++20 or later, by g++ 11 or later, or by clang 16 or later."
 // A missing file is the only way to stop the compiler before hundreds of further errors.
@@ -25,6 +27,30 @@
 #define COTERIE_HAS_STD_EXPECTED 0
 #define COTERIE_DETAIL_ABI v0_cxx20
 #define COTERIE_DETAIL_SHARED_ABI v0
+#endif
+
+// Marks a function that uses std::string or std::vector. It is constexpr where they are, which excludes libstdc++ 11.
+#if defined(__cpp_lib_constexpr_vector) && __cpp_lib_constexpr_string >= 201907L
+#define COTERIE_DETAIL_CONSTEXPR constexpr
+#define COTERIE_DETAIL_CONSTEXPR_CONTAINERS 1
+#else
+#define COTERIE_DETAIL_CONSTEXPR inline
+#define COTERIE_DETAIL_CONSTEXPR_CONTAINERS 0
+#endif
+
+// Picks lanes of two vectors into a third of their type. g++ 11 has only the builtin that takes the lanes as a vector.
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 12
+#define COTERIE_DETAIL_SHUFFLE(a, b, ...) __builtin_shuffle(a, b, decltype(+(a)){__VA_ARGS__})
+#else
+#define COTERIE_DETAIL_SHUFFLE(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
+#endif
+
+// clang 16 deduces the template arguments of an aggregate only by a guide. Other compilers must not see such a guide,
+// because it turns off their own deduction, which also reads designated initializers.
+#if defined(__clang__) && __clang_major__ < 17
+#define COTERIE_DETAIL_AGGREGATE_GUIDES 1
+#else
+#define COTERIE_DETAIL_AGGREGATE_GUIDES 0
 #endif
 
 // With COTERIE_SEPARATE_COMPILATION, only the unit that includes coterie/compiled.hpp sees the sections under

@@ -22,7 +22,7 @@
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
+template <std::invocable<P&, steady_time, typename P::output&> F>
 decltype(auto) hosted<P>::call(F&& f) {
     host_->assert_own_thread();
     start();

@@ -273,8 +273,13 @@ struct causal_access {
     static const auto& whole(const Value& value) noexcept {
         return value.whole();
     }
+    // clang 16 checks the access of an alias template where it is used, so a class names the type.
     template <class Value>
-    using log_of = Value::log_type;
+    struct log_name {
+        using type = Value::log_type;
+    };
+    template <class Value>
+    using log_of = log_name<Value>::type;
     template <class Value>
     static void set_log(Value& value, log_of<Value>* log) noexcept {
         value.loan_.set_log(log);

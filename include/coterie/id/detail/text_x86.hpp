@@ -25,6 +25,7 @@
 #include <span>
 #include <string_view>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/detail/crockford.hpp>
 #include <coterie/id/detail/hex.hpp>
@@ -165,7 +166,11 @@ COTERIE_DETAIL_AVX2 u64x4 to_register(bits128 bits) noexcept {
 /// Sixteen bytes from each of two places.
 COTERIE_DETAIL_AVX2 u8x32 read_halves(const char* low, const char* high) noexcept {
     const auto a = read<u64x2>(low), b = read<u64x2>(high);
+#if __has_builtin(__builtin_shufflevector)
     return reinterpret_cast<u8x32>(__builtin_shufflevector(a, b, 0, 1, 2, 3));
+#else
+    return reinterpret_cast<u8x32>(u64x4{a[0], a[1], b[0], b[1]});
+#endif
 }
 
 /// Sixteen bytes to each of two places.
@@ -222,7 +227,7 @@ inline constexpr auto crockford_16_to_31 =
 
 [[gnu::target("avx2")]] inline void write_ulid_avx2(bits128 bits, char* out) noexcept {
     const u64x4 words = to_register(bits);
-    const auto twice = reinterpret_cast<u8x32>(__builtin_shufflevector(words, words, 0, 1, 0, 1));
+    const auto twice = reinterpret_cast<u8x32>(COTERIE_DETAIL_SHUFFLE(words, words, 0, 1, 0, 1));
     const auto pairs =
         reinterpret_cast<u16x16>(vpshufb(twice, read<u8x32>(ulid_pair_bytes.data())));
     const u16x16 first = vpmulhuw(pairs, read<u16x16>(ulid_first_factor.data())) & 0x001F;
@@ -264,7 +269,7 @@ COTERIE_DETAIL_AVX2 bits128 join_ulid(u8x32 values) noexcept {
     u64x4 of_40_bits = (of_20_bits & 0xFFFFFFFF) << 20 | of_20_bits >> 32;
     // Characters 0 to 7 and 8 to 15 make the high word, 10 to 17 and 18 to 25 the low one.
     of_40_bits = of_40_bits << u64x4{26, 0, 40, 0} >> u64x4{0, 14, 0, 0};
-    const u64x4 joined = of_40_bits | __builtin_shufflevector(of_40_bits, of_40_bits, 1, 0, 3, 2);
+    const u64x4 joined = of_40_bits | COTERIE_DETAIL_SHUFFLE(of_40_bits, of_40_bits, 1, 0, 3, 2);
     return {joined[0], joined[2]};
 }
 
@@ -350,11 +355,11 @@ template <std::size_t From, std::size_t Count>
     const u8x16 even = shuffle(alphabet, reinterpret_cast<u8x16>(words) & 0x0F);
     const u8x16 odd = shuffle(alphabet, reinterpret_cast<u8x16>(words >> 4) & 0x0F);
     const u8x16 high =
-        __builtin_shufflevector(even, odd, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
-    const u8x16 low = __builtin_shufflevector(even, odd, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13,
-                                              29, 14, 30, 15, 31);
+        COTERIE_DETAIL_SHUFFLE(even, odd, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+    const u8x16 low = COTERIE_DETAIL_SHUFFLE(even, odd, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13,
+                                             29, 14, 30, 15, 31);
     const auto both = reinterpret_cast<u8x16>(
-        __builtin_shufflevector(reinterpret_cast<u64x2>(high), reinterpret_cast<u64x2>(low), 0, 3));
+        COTERIE_DETAIL_SHUFFLE(reinterpret_cast<u64x2>(high), reinterpret_cast<u64x2>(low), 0, 3));
     write_uuid_part<0, 16>(high, out);
     write_uuid_part<uuid_middle, uuid_last - uuid_middle>(both, out);
     write_uuid_part<uuid_last, 16>(low, out);
