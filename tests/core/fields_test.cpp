@@ -4,6 +4,7 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 
 #include <array>
@@ -11,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <forward_list>
 #include <functional>
 #include <limits>
@@ -109,6 +109,13 @@ everything sample() {
             .at = std::chrono::sys_seconds(std::chrono::seconds(64))};
 }
 
+template <class First>
+struct counted {
+    First first;
+    std::uint8_t count = 1;
+    COTERIE_FIELDS(first, count)
+};
+
 struct tree {
     std::vector<tree> children;
     COTERIE_FIELDS(children)
@@ -175,7 +182,7 @@ struct std::hash<json_like> {
 template <>
 struct coterie::codec<own_enum> {
     static void encode(writer& w, own_enum) { w.string("one"); }
-    static std::expected<own_enum, decode_error> decode(reader& r) {
+    static coterie::expected<own_enum, decode_error> decode(reader& r) {
         if (r.string() != "one") return r.fail(decode_errc::invalid_value);
         return own_enum::one;
     }
@@ -523,3 +530,16 @@ TEST_CASE("fields: decoding keeps to the memory limit") {
 }
 
 #endif
+
+TEST_CASE("every compiler omits the same defaults") {
+    const auto bytes = [](const auto& x) { return to_hex(coterie::encode(x)); };
+    CHECK(bytes(counted<std::string>()) == "00");
+    CHECK(bytes(counted<std::vector<int>>()) == "00");
+    CHECK(bytes(counted<order>()) == "00");
+    CHECK(bytes(counted<std::optional<std::set<int>>>()) == "00");
+    CHECK(bytes(counted<std::variant<std::string, std::set<int>>>()) == "00");
+    CHECK(bytes(counted<std::tuple<int, std::string>>()) == "00");
+    CHECK(bytes(counted<std::array<std::string, 2>>()) == "00");
+    CHECK(bytes(counted<std::set<int>>()) != "00");
+    CHECK(bytes(counted<std::tuple<std::string, std::set<int>>>()) != "00");
+}

@@ -10,15 +10,13 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/constant_default.hpp>
 #include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/detail/standard_codecs.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class T>
-concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
 
 template <class T>
 concept describes_its_defaults = requires { T::has_constant_defaults; };
@@ -35,7 +33,8 @@ consteval defaults_are kind_of_defaults() {
     if constexpr (describes_its_defaults<T>) {
         return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
     } else {
-        return has_constant_default<T> ? defaults_are::constant : defaults_are::unknown;
+        return has_constant_default<T> || is_constant_elsewhere<T>() ? defaults_are::constant
+                                                                     : defaults_are::unknown;
     }
 }
 
