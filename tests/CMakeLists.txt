@@ -187,6 +187,21 @@ set_target_properties(
 coterie_add_test(platforms.shared_objects platforms shared_objects)
 coterie_module_needs(platforms shared_objects)
 
+# A program of C++20 units and C++23 units. It also runs the tests of `expected` on the stand-in. A build that is C++20
+# throughout has no second mode, and its core_tests run on the stand-in.
+if(NOT COTERIE_TEST_AS_CXX20)
+    add_library(cxx20_units OBJECT core/expected_test.cpp platforms/language_modes/unit.cpp)
+    set_target_properties(cxx20_units PROPERTIES CXX_STANDARD 20)
+    target_include_directories(cxx20_units PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+    target_link_libraries(cxx20_units PRIVATE coterie::cxx20 Catch2::Catch2 coterie_warnings)
+    add_executable(language_modes platforms/language_modes/language_modes_test.cpp platforms/language_modes/unit.cpp)
+    target_link_libraries(language_modes PRIVATE cxx20_units coterie_test_support coterie_warnings)
+    coterie_add_test(platforms.language_modes "platforms;core;quick" language_modes)
+    coterie_module_needs(platforms language_modes)
+    coterie_module_needs(core language_modes)
+    add_dependencies(quick_tests language_modes)
+endif()
+
 # Nodes as processes of their own: processes/*_test.py start, kill and attack them.
 if(TARGET coterie::asio)
     foreach(program IN ITEMS node attacker)

@@ -15,6 +15,15 @@
 #include <type_traits>
 #include <utility>
 
+// The standard's types lie in a system header, so `return 0;` for an unsigned type draws no warning. These match that.
+#ifdef __GNUC__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wfloat-conversion"
+#pragma GCC diagnostic ignored "-Wsign-compare"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#endif
+
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <class T, class E>
@@ -55,6 +64,12 @@ concept both_move_safely =
 template <class T, class E>
 concept one_moves_safely =
     std::is_nothrow_move_constructible_v<T> || std::is_nothrow_move_constructible_v<E>;
+template <class T, class E>
+concept both_swap =
+    both_move<T, E> && one_moves_safely<T, E> && std::is_swappable_v<T> && std::is_swappable_v<E>;
+template <class T, class E>
+concept both_swap_safely =
+    both_move_safely<T, E> && std::is_nothrow_swappable_v<T> && std::is_nothrow_swappable_v<E>;
 
 /// `From` becomes the value of a `Result`. Another `expected` is never taken for a bool, which would lose its error.
 template <class From, class Result, class T, class Plain = std::remove_cvref_t<From>>
@@ -64,14 +79,28 @@ concept value_for =
     !(std::is_same_v<std::remove_cv_t<T>, bool> && is_expected_type<Plain>) &&
     std::is_constructible_v<T, From>;
 
+template <class Part, class Whole>
+concept holds_whole =
+    std::is_constructible_v<Part, Whole> || std::is_constructible_v<Part, Whole&> ||
+    std::is_constructible_v<Part, const Whole> || std::is_constructible_v<Part, const Whole&>;
+
 /// `Other`, an `expected` that gives a `U` or a `G`, converts part by part. It does not if a part can hold all of it.
 template <class Other, class U, class G, class T, class E>
 concept converts_by_parts =
     !std::is_same_v<Other, expected<T, E>> &&
     std::is_void_v<T> == std::is_void_v<typename Other::value_type> &&
     std::is_constructible_v<value_slot<T>, U> && std::is_constructible_v<E, G> &&
-    (std::is_same_v<std::remove_cv_t<T>, bool> || !std::is_constructible_v<T, Other>) &&
-    !std::is_constructible_v<E, Other>;
+    (std::is_same_v<std::remove_cv_t<T>, bool> || !holds_whole<T, Other>) && !holds_whole<E, Other>;
+
+/// Holds what was moved out of a union's member, and puts it back there unless `place` is reset.
+template <class Member>
+struct member_backup {
+    Member saved;
+    Member* place;
+    constexpr ~member_backup() {
+        if (place != nullptr) std::construct_at(place, std::move(saved));
+    }
+};
 
 /// Ends the life of one member of a union, and begins that of another. After an exception the old one is intact.
 template <class New, class Old, class From>
@@ -83,18 +112,26 @@ constexpr void switch_member(New& fresh, Old& old, From&& from) {
         New made(std::forward<From>(from));
         detail::switch_member(fresh, old, std::move(made));
     } else {
-        struct backup {
-            Old saved;
-            Old* place;
-            constexpr ~backup() {
-                if (place != nullptr) std::construct_at(place, std::move(saved));
-            }
-        } undo{std::move(old), std::addressof(old)};
+        member_backup<Old> undo{std::move(old), std::addressof(old)};
         old.~Old();
         std::construct_at(std::addressof(fresh), std::forward<From>(from));
         undo.place = nullptr;
     }
 }
+
+/// Swaps two unions whose active members differ. Only the move of a `Risky` may throw, and both are intact then.
+template <class Safe, class Risky>
+constexpr void trade_members(Safe& safe, Safe& safe_to, Risky& risky, Risky& risky_to) {
+    member_backup<Safe> undo{std::move(safe), std::addressof(safe)};
+    std::destroy_at(std::addressof(safe));
+    std::construct_at(std::addressof(risky_to), std::move(risky));
+    std::destroy_at(std::addressof(risky));
+    undo.place = std::addressof(safe_to);
+}
+
+/// These choose the constructors that take a member from a call, so that its type need not be movable.
+struct value_from_call {};
+struct error_from_call {};
 
 }  // namespace detail
 
@@ -217,8 +254,14 @@ public:
     template <class G>
         requires std::is_constructible_v<E, G> && std::is_assignable_v<E&, G> &&
                  (std::is_nothrow_constructible_v<E, G> || detail::one_moves_safely<slot, E>)
-    constexpr expected& operator=(unexpected<G> failure) {
+    constexpr expected& operator=(unexpected<G>&& failure) {
         return assign_error(std::move(failure).error());
+    }
+    template <class G>
+        requires std::is_constructible_v<E, const G&> && std::is_assignable_v<E&, const G&> &&
+                 (std::is_nothrow_constructible_v<E, const G&> || detail::one_moves_safely<slot, E>)
+    constexpr expected& operator=(const unexpected<G>& failure) {
+        return assign_error(failure.error());
     }
 
     template <class... Args>
@@ -232,15 +275,32 @@ public:
     template <class U, class... Args>
         requires std::is_nothrow_constructible_v<slot, std::initializer_list<U>&, Args...>
     constexpr lvalue emplace(std::initializer_list<U> list, Args&&... args) noexcept {
-        return emplace<std::initializer_list<U>&>(list, std::forward<Args>(args)...);
+        destroy();
+        std::construct_at(std::addressof(value_), list, std::forward<Args>(args)...);
+        has_value_ = true;
+        return value_;
     }
 
-    constexpr void swap(expected& other) noexcept(std::is_nothrow_move_assignable_v<expected>) {
-        std::swap(*this, other);
+    // NOLINTNEXTLINE(bugprone-exception-escape): it throws only where the move of a member does
+    constexpr void swap(expected& other) noexcept(detail::both_swap_safely<slot, E>)
+        requires(!std::is_const_v<T>) && detail::both_swap<slot, E>
+    {
+        using std::swap;
+        expected& good = has_value_ ? *this : other;
+        expected& bad = has_value_ ? other : *this;
+        if (bad.has_value_) {
+            swap(value_, other.value_);
+        } else if (!good.has_value_) {
+            swap(error_, other.error_);
+        } else if constexpr (std::is_nothrow_move_constructible_v<E>) {
+            detail::trade_members(bad.error_, good.error_, good.value_, bad.value_);
+        } else {
+            detail::trade_members(good.value_, bad.value_, bad.error_, good.error_);
+        }
+        swap(has_value_, other.has_value_);
     }
-    friend constexpr void swap(expected& a,
-                               expected& b) noexcept(std::is_nothrow_move_assignable_v<expected>)
-        requires detail::both_move<slot, E>
+    friend constexpr void swap(expected& a, expected& b) noexcept(detail::both_swap_safely<slot, E>)
+        requires(!std::is_const_v<T>) && detail::both_swap<slot, E>
     {
         a.swap(b);
     }
@@ -248,8 +308,16 @@ public:
     [[nodiscard]] constexpr bool has_value() const noexcept { return has_value_; }
     constexpr explicit operator bool() const noexcept { return has_value_; }
 
-    constexpr T* operator->() noexcept { return std::addressof(value_); }
-    constexpr const T* operator->() const noexcept { return std::addressof(value_); }
+    constexpr T* operator->() noexcept
+        requires(!std::is_void_v<T>)
+    {
+        return std::addressof(value_);
+    }
+    constexpr const T* operator->() const noexcept
+        requires(!std::is_void_v<T>)
+    {
+        return std::addressof(value_);
+    }
 
     constexpr lvalue operator*() & noexcept { return static_cast<lvalue>(value_); }
     constexpr const_lvalue operator*() const& noexcept { return static_cast<const_lvalue>(value_); }
@@ -260,7 +328,7 @@ public:
 
     // NOLINTBEGIN(modernize-use-nodiscard): a program may call these only for their exception
     constexpr lvalue value() & {
-        if (!has_value_) detail::throw_bad_access(error_);
+        if (!has_value_) detail::throw_bad_access(std::as_const(error_));
         return static_cast<lvalue>(value_);
     }
     constexpr const_lvalue value() const& {
@@ -280,10 +348,12 @@ public:
     [[nodiscard]] constexpr const E&& error() const&& noexcept { return std::move(error_); }
 
     template <class U = slot>
+        requires(!std::is_void_v<T>)
     [[nodiscard]] constexpr slot value_or(U&& other) const& {
         return has_value_ ? value_ : static_cast<slot>(std::forward<U>(other));
     }
     template <class U = slot>
+        requires(!std::is_void_v<T>)
     [[nodiscard]] constexpr slot value_or(U&& other) && {
         return has_value_ ? std::move(value_) : static_cast<slot>(std::forward<U>(other));
     }
@@ -384,6 +454,13 @@ private:
     template <class, class>
     friend class expected;
 
+    template <class Make>
+    constexpr expected(detail::value_from_call /*tag*/, Make make)
+        : value_(make()), has_value_(true) {}
+    template <class Make>
+    constexpr expected(detail::error_from_call /*tag*/, Make make)
+        : error_(make()), has_value_(false) {}
+
     template <class Other>
     constexpr void construct_from(Other&& other) {
         if (has_value_)
@@ -438,11 +515,15 @@ private:
 
     template <class Self, class F>
     static constexpr auto and_then_of(Self&& self, F&& f) {
+        static_assert(std::is_same_v<typename after_value<Self, F>::error_type, E>,
+                      "the function of and_then must return an expected with the same error type");
         if (self.has_value_) return call_with_value(std::forward<Self>(self), std::forward<F>(f));
         return after_value<Self, F>(unexpect, std::forward<Self>(self).error_);
     }
     template <class Self, class F>
     static constexpr auto or_else_of(Self&& self, F&& f) {
+        static_assert(std::is_same_v<typename after_error<Self, F>::value_type, T>,
+                      "the function of or_else must return an expected with the same value type");
         if (!self.has_value_) return call_with_error(std::forward<Self>(self), std::forward<F>(f));
         return after_error<Self, F>(std::in_place, std::forward<Self>(self).value_);
     }
@@ -454,15 +535,18 @@ private:
             call_with_value(std::forward<Self>(self), std::forward<F>(f));
             return result();
         } else {
-            return result(std::in_place,
-                          call_with_value(std::forward<Self>(self), std::forward<F>(f)));
+            return result(detail::value_from_call{}, [&] {
+                return call_with_value(std::forward<Self>(self), std::forward<F>(f));
+            });
         }
     }
     template <class Self, class F>
     static constexpr auto transform_error_of(Self&& self, F&& f) {
         using result = expected<T, after_error<Self, F>>;
         if (self.has_value_) return result(std::in_place, std::forward<Self>(self).value_);
-        return result(unexpect, call_with_error(std::forward<Self>(self), std::forward<F>(f)));
+        return result(detail::error_from_call{}, [&] {
+            return call_with_error(std::forward<Self>(self), std::forward<F>(f));
+        });
     }
 
     union {
@@ -473,4 +557,8 @@ private:
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI
+
+#ifdef __GNUC__
+#pragma GCC diagnostic pop
+#endif
 #endif

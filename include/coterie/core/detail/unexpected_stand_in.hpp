@@ -13,6 +13,15 @@
 #include <type_traits>
 #include <utility>
 
+// The standard's types lie in a system header, so `return 0;` for an unsigned type draws no warning. These match that.
+#ifdef __GNUC__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wfloat-conversion"
+#pragma GCC diagnostic ignored "-Wsign-compare"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#endif
+
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct unexpect_t {
@@ -85,6 +94,7 @@ protected:
 template <class E>
 class bad_expected_access : public bad_expected_access<void> {
 public:
+    // NOLINTNEXTLINE(performance-unnecessary-value-param): the standard gives this signature
     explicit bad_expected_access(E cause) : error_(std::move(cause)) {}
 
     [[nodiscard]] E& error() & noexcept { return error_; }
@@ -105,9 +115,9 @@ inline constexpr bool is_unexpected_type<unexpected<E>> = true;
 
 /// Without exceptions it aborts, as the standard libraries do.
 template <class E>
-[[noreturn]] void throw_bad_access([[maybe_unused]] E error) {
+[[noreturn]] void throw_bad_access([[maybe_unused]] E&& error) {
 #ifdef __cpp_exceptions
-    throw bad_expected_access<E>(std::move(error));
+    throw bad_expected_access<std::remove_cvref_t<E>>(std::forward<E>(error));
 #else
     std::abort();
 #endif
@@ -116,4 +126,8 @@ template <class E>
 }  // namespace detail
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI
+
+#ifdef __GNUC__
+#pragma GCC diagnostic pop
+#endif
 #endif
