@@ -231,15 +231,7 @@ void node::run(F&& f) {
     if (std::exchange(doomed_, false)) crash();
 }
 
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL node::~node() { delete program_; }
-
-COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
-    return clock_.wall(events_->now());
-}
-
-COTERIE_DETAIL_DECL auto node::steady_clock() const noexcept {
+inline auto node::steady_clock() const noexcept {
     struct clock {
         const node* machine;
         [[nodiscard]] steady_time now() const noexcept { return machine->now(); }
@@ -247,12 +239,20 @@ COTERIE_DETAIL_DECL auto node::steady_clock() const noexcept {
     return clock{this};
 }
 
-COTERIE_DETAIL_DECL auto node::wall_clock() const noexcept {
+inline auto node::wall_clock() const noexcept {
     struct clock {
         const node* machine;
         [[nodiscard]] wall_time now() const noexcept { return machine->wall_now(); }
     };
     return clock{this};
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL node::~node() { delete program_; }
+
+COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
+    return clock_.wall(events_->now());
 }
 
 COTERIE_DETAIL_DECL void node::start() {
