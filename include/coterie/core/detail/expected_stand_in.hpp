@@ -22,6 +22,10 @@
 #pragma GCC diagnostic ignored "-Wfloat-conversion"
 #pragma GCC diagnostic ignored "-Wsign-compare"
 #pragma GCC diagnostic ignored "-Wsign-conversion"
+#ifndef __clang__
+// g++ loses track of which member of the union is active.
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
 #endif
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
