@@ -10,7 +10,7 @@ from conan.tools.layout import basic_layout
 
 class Coterie(ConanFile):
     name = "coterie"
-    description = "The primitives that distributed services are built from, as C++23 headers"
+    description = "The primitives that distributed services are built from, as C++20 headers"
     license = "BSL-1.0"
     package_type = "header-library"
     settings = "os", "arch", "compiler", "build_type"
@@ -20,7 +20,7 @@ class Coterie(ConanFile):
     default_options = {"with_asio": False, "with_etcd": False, "with_fmt": False, "with_sodium": False,
                        "with_sqlite": False, "with_tls": False, "with_xxhash": False, "with_zookeeper": False}
     exports = "include/coterie/version.hpp"
-    exports_sources = "include/*", "LICENSE"
+    exports_sources = "include/*", "cmake/compiled.cpp", "cmake/coterie-compiled.cmake", "LICENSE"
     no_copy_source = True
 
     def set_version(self):
@@ -50,12 +50,13 @@ class Coterie(ConanFile):
             self.requires("zookeeper-client-c/[>=3.8 <4]")
 
     def validate(self):
-        check_min_cppstd(self, 23)
+        check_min_cppstd(self, 20)
 
     def package(self):
         copy(self, "LICENSE", self.source_folder, os.path.join(self.package_folder, "licenses"))
         copy(self, "*.hpp", os.path.join(self.source_folder, "include"),
              os.path.join(self.package_folder, "include"))
+        copy(self, "cmake/*", self.source_folder, self.package_folder)
 
     def package_id(self):
         self.info.clear()
@@ -64,6 +65,8 @@ class Coterie(ConanFile):
         self.cpp_info.bindirs = []
         self.cpp_info.libdirs = []
         self.cpp_info.set_property("cmake_file_name", "coterie")
+        # This defines coterie::compiled and coterie::compiled_cxx20, which the consumer's build compiles.
+        self.cpp_info.set_property("cmake_build_modules", ["cmake/coterie-compiled.cmake"])
         self.cpp_info.components["headers"].set_property("cmake_target_name", "coterie::coterie")
         if self.options.with_asio:
             self.cpp_info.components["asio"].set_property("cmake_target_name", "coterie::asio")
@@ -91,3 +94,8 @@ class Coterie(ConanFile):
             self.cpp_info.components["zookeeper"].set_property("cmake_target_name", "coterie::zookeeper")
             self.cpp_info.components["zookeeper"].requires = ["headers", "zookeeper-client-c::zookeeper-client-c"]
             self.cpp_info.components["zookeeper"].defines = ["THREADED"]
+        # The profile chooses the standard, so the targets for C++20 are only other names.
+        for name in list(self.cpp_info.components):
+            twin = "cxx20" if name == "headers" else f"{name}_cxx20"
+            self.cpp_info.components[twin].set_property("cmake_target_name", f"coterie::{twin}")
+            self.cpp_info.components[twin].requires = [name]

@@ -47,22 +47,24 @@ class Packages(unittest.TestCase):
     def copy_of_sources(self):
         return shutil.copytree(ROOT, self.folder / "coterie", ignore=shutil.ignore_patterns("build", ".git", "tests"))
 
-    def check_program(self, get_coterie, *options):
+    def check_program(self, get_coterie, *options, target="coterie"):
+        mode = "!COTERIE_HAS_STD_EXPECTED" if target.endswith("cxx20") else "COTERIE_HAS_STD_EXPECTED"
         (self.folder / "app").mkdir(exist_ok=True)
-        (self.folder / "app/main.cpp").write_text(SNIPPET.program.code)
+        (self.folder / "app/main.cpp").write_text(f"{SNIPPET.program.code}static_assert({mode});\n")
         (self.folder / "app/CMakeLists.txt").write_text(f"""
             cmake_minimum_required(VERSION 3.25)
             project(app LANGUAGES CXX)
             {get_coterie}
             add_executable(app main.cpp)
-            target_link_libraries(app PRIVATE coterie::coterie)
+            target_link_libraries(app PRIVATE coterie::{target})
             install(TARGETS app)""")
         self.call("cmake", "-S", "app", "-B", "built", "-G", "Ninja", *options)
         self.call("cmake", "--build", "built")
         self.assertEqual(self.call("built/app"), SNIPPET.expected)
 
-    def check_found_in(self, prefix, *options):
-        self.check_program(FIND, *options)
+    def check_found_in(self, prefix, *options, targets=("coterie",)):
+        for target in targets:
+            self.check_program(FIND, *options, target=target)
         self.assertIn(f"coterie_DIR:PATH={prefix}", (self.folder / "built/CMakeCache.txt").read_text())
 
     def check_prefix(self, prefix):
@@ -118,14 +120,21 @@ class Packages(unittest.TestCase):
 
     @needs("conan")
     def test_conan(self):
+        self.check_conan(23, "coterie", "compiled")
+
+    @needs("conan")
+    def test_conan_as_cxx20(self):
+        self.check_conan(20, "cxx20", "compiled_cxx20")
+
+    def check_conan(self, standard, *targets):
         home = {"CONAN_HOME": str(self.folder / "home")}
-        settings = "--no-remote", "--settings=compiler.cppstd=23"
+        settings = "--no-remote", f"--settings=compiler.cppstd={standard}"
         self.call("conan", "profile", "detect", **home)
         self.call("conan", "create", self.copy_of_sources(), *settings, **home)
         self.call("conan", "install", f"--requires=coterie/{VERSION}", "-g", "CMakeDeps", "-g", "CMakeToolchain",
                   "--output-folder=conan", *settings, **home)
         self.check_found_in(self.folder / "conan", f"--toolchain={self.folder}/conan/conan_toolchain.cmake",
-                            "-DCMAKE_BUILD_TYPE=Release")
+                            "-DCMAKE_BUILD_TYPE=Release", targets=targets)
 
     def vcpkg_install(self, *arguments):
         roots = (f"--{name}-root={self.folder}/{name}" for name in ("x-buildtrees", "x-packages", "downloads"))
@@ -138,7 +147,7 @@ class Packages(unittest.TestCase):
         installed = self.folder / "installed"
         self.vcpkg_install("coterie")
         self.check_found_in(installed, f"--toolchain={os.environ['VCPKG_ROOT']}/scripts/buildsystems/vcpkg.cmake",
-                            f"-DVCPKG_INSTALLED_DIR={installed}")
+                            f"-DVCPKG_INSTALLED_DIR={installed}", targets=("coterie", "cxx20", "compiled_cxx20"))
 
     @needs("vcpkg")
     def test_vcpkg_resolves_the_features(self):

@@ -98,6 +98,13 @@ class SingleHeader(unittest.TestCase):
             run(COMPILER, str(self.path / "first.cpp.o"), str(self.path / f"{second}.o"), "-o", program)
             self.assertEqual(run(program), OUTPUT)
 
+    def test_compiles_as_cxx20(self):
+        flags = f"-I{self.path / 'single'}", "-std=c++20"
+        second, program = str(self.path / "second_cxx20.o"), str(self.path / "program_cxx20")
+        self.compiler("second_cxx20.cpp", SECOND.replace("HEADERS", SINGLE), *flags, "-c", "-o", second)
+        self.compiler("first_cxx20.cpp", FIRST.replace("HEADERS", SINGLE), *flags, second, "-o", program)
+        self.assertEqual(run(program), OUTPUT)
+
     def test_stands_beside_the_usual_headers(self):
         text = f"#include <coterie/id/ulid.hpp>\n{SINGLE}\n#include <coterie/core/text.hpp>\n"
         flags = f"-I{self.path / 'single'}", f"-I{headers.INCLUDE}", "-fsyntax-only"

@@ -30,11 +30,16 @@ def gdb_can_run():
 class Gdb(unittest.TestCase):
     @unittest.skipUnless(gdb_can_run(), "gdb is not installed, or may not trace a process here")
     def test_prints_values(self):
+        for standard in "-std=c++20", "-std=c++23":
+            with self.subTest(standard):
+                self.check_values(standard)
+
+    def check_values(self, standard):
         expected = {name: text for text, name in EXPECTED.findall(VALUES.read_text())}
         self.assertGreater(len(expected), 30)
         with tempfile.TemporaryDirectory() as folder:
             program = f"{folder}/values"
-            subprocess.run([COMPILER, "-std=c++23", "-g", "-O0", f"-I{headers.INCLUDE}", str(VALUES), "-o", program],
+            subprocess.run([COMPILER, standard, "-g", "-O0", f"-I{headers.INCLUDE}", str(VALUES), "-o", program],
                            check=True)
             commands = ["set debuginfod enabled off", "set width 0", f"source {FOLDER / 'coterie_gdb.py'}",
                         "break stop_here", "run", "up", *(f"print {name}" for name in expected), "continue"]
@@ -53,7 +58,7 @@ class Natvis(unittest.TestCase):
     def declaring(self, name):
         """The header that declares a type; the name is that of natvis, as coterie::v0::id::ulid."""
         scope, _, own = name.removesuffix("<*>").rpartition("::")
-        scope = scope.replace("coterie::v0", "coterie::inline COTERIE_DETAIL_ABI")
+        scope = re.sub("coterie::v0(_cxx20)?", "coterie::inline COTERIE_DETAIL_ABI", scope)
         spaces = {scope, scope.removesuffix("::detail")}  # detail may be opened within
         for header in headers.all_headers():
             text = (headers.LIBRARY / header).read_text()
