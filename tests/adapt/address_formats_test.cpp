@@ -3,7 +3,6 @@
 // The bytes by which hosts exchange and store addresses.
 
 #include <cstddef>
-#include <expected>
 #include <filesystem>
 #include <fstream>
 #include <span>
@@ -15,6 +14,7 @@
 #include <coterie/adapt/detail/asio/address_file.hpp>
 #include <coterie/adapt/detail/asio/address_message.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -118,7 +118,7 @@ TEST_CASE("an address message with a bad name, a bad address or too many nodes i
 
 TEST_CASE("every truncation and bit flip of the address file is found") {
     const std::vector<std::byte> whole = sample_file().to_bytes();
-    const std::unexpected unusable(address_file_problem::unusable);
+    const coterie::unexpected unusable(address_file_problem::unusable);
     for (std::size_t size = 0; size < whole.size(); ++size)
         CHECK(address_file::from_bytes(std::span(whole).first(size)) == unusable);
     for (std::size_t bit = 0; bit < 8 * whole.size(); ++bit) {
@@ -128,13 +128,13 @@ TEST_CASE("every truncation and bit flip of the address file is found") {
     }
     std::vector<std::byte> later{std::byte{2}};
     writer(later).fixed(crc32c(later));
-    CHECK(address_file::from_bytes(later) == std::unexpected(address_file_problem::foreign));
+    CHECK(address_file::from_bytes(later) == coterie::unexpected(address_file_problem::foreign));
 }
 
 TEST_CASE("the address file is replaced whole, also after a crash has left a draft") {
     const test::temporary_folder folder;
     const std::string directory = folder.path().string();
-    CHECK(address_file::read(directory) == std::unexpected(address_file_problem::unusable));
+    CHECK(address_file::read(directory) == coterie::unexpected(address_file_problem::unusable));
     address_file large = sample_file();
     for (int i = 0; i < 1000; ++i) large.addresses["n" + std::to_string(i)] = "127.0.0.1:7000";
     for (const address_file& file : {large, sample_file()}) {

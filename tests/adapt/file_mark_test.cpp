@@ -90,7 +90,7 @@ TEST_CASE("a mark gains a checksum at its next store, and then no flipped bit ch
             std::string flipped = whole;
             flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
             write(path, flipped);
-            CHECK(mark.load() == std::unexpected(mark_errc::load_failed));
+            CHECK(mark.load() == coterie::unexpected(mark_errc::load_failed));
         }
     }
     // 0xE3069283 is the published check value of CRC-32C, for these nine digits.
@@ -104,17 +104,17 @@ TEST_CASE("a file that holds anything else than a mark is no mark") {
     const std::string whole = "1770076800000\n";
     for (std::size_t size = 0; size < whole.size(); ++size) {
         write(path, whole.substr(0, size));
-        CHECK(file_mark(path.string()).load() == std::unexpected(mark_errc::load_failed));
+        CHECK(file_mark(path.string()).load() == coterie::unexpected(mark_errc::load_failed));
     }
     for (const std::string text :
          {"\n", "x\n", " 1\n", "+1\n", "1 \n", "1\n\n", "1\r\n", "0x10\n", "1.5\n", "--1\n",
           "9223372036854775808\n", "-9223372036854775809\n", "99999999999999999999999999\n"}) {
         INFO(text);
         write(path, text);
-        CHECK(file_mark(path.string()).load() == std::unexpected(mark_errc::load_failed));
+        CHECK(file_mark(path.string()).load() == coterie::unexpected(mark_errc::load_failed));
     }
     write(path, std::string("1\0\n", 3));
-    CHECK(file_mark(path.string()).load() == std::unexpected(mark_errc::load_failed));
+    CHECK(file_mark(path.string()).load() == coterie::unexpected(mark_errc::load_failed));
     write(path, "-9223372036854775808\n");
     CHECK(file_mark(path.string()).load() == sys_milliseconds::min());
 }
@@ -122,15 +122,15 @@ TEST_CASE("a file that holds anything else than a mark is no mark") {
 TEST_CASE("a file that cannot be read or written is an error") {
     const test::temporary_folder dir;
     const file_mark nowhere((dir.path() / "no" / "such" / "folder").string());
-    CHECK(nowhere.load() == std::unexpected(mark_errc::load_failed));
-    CHECK(nowhere.store({}) == std::unexpected(mark_errc::store_failed));
+    CHECK(nowhere.load() == coterie::unexpected(mark_errc::load_failed));
+    CHECK(nowhere.store({}) == coterie::unexpected(mark_errc::store_failed));
     // A folder is opened, and cannot be read.
     const file_mark folder(dir.path().string());
-    CHECK(folder.load() == std::unexpected(mark_errc::load_failed));
-    CHECK(folder.store({}) == std::unexpected(mark_errc::store_failed));
+    CHECK(folder.load() == coterie::unexpected(mark_errc::load_failed));
+    CHECK(folder.store({}) == coterie::unexpected(mark_errc::store_failed));
     CHECK_FALSE(fs::exists(dir.path().string() + ".new"));
     CHECK(file_mark((dir.path() / std::string(300, 'x')).string()).load() ==
-          std::unexpected(mark_errc::load_failed));
+          coterie::unexpected(mark_errc::load_failed));
 }
 
 namespace {
@@ -204,7 +204,7 @@ TEST_CASE("whatever is in a mark's place and is none is an error, and stays as i
         if (thing.is_mark) {
             CHECK(loaded == sys_milliseconds(1770076800000ms));
         } else {
-            CHECK(loaded == std::unexpected(mark_errc::load_failed));
+            CHECK(loaded == coterie::unexpected(mark_errc::load_failed));
         }
         CHECK(listing(dir.path()) == before);
 
@@ -243,8 +243,8 @@ TEST_CASE("a mark whose volume goes while ids are made is not begun anew in its 
     // The volume is unmounted: the folder below is there, and empty.
     fs::rename(folder, away);
     fs::create_directory(folder);
-    CHECK(mark.store(sys_milliseconds(6ms)) == std::unexpected(mark_errc::store_failed));
-    CHECK(mark.load() == std::unexpected(mark_errc::load_failed));
+    CHECK(mark.store(sys_milliseconds(6ms)) == coterie::unexpected(mark_errc::store_failed));
+    CHECK(mark.load() == coterie::unexpected(mark_errc::load_failed));
     CHECK(fs::is_empty(folder));
     // And comes back.
     fs::remove(folder);
@@ -272,7 +272,7 @@ TEST_CASE("what a crash left beside a mark is replaced, unless it is no file") {
     CHECK_FALSE(fs::exists(dir.path() / "mark.new"));
     write(dir.path() / "other", "dear");
     fs::create_symlink("other", dir.path() / "mark.new");
-    CHECK(mark.store(sys_milliseconds(6ms)) == std::unexpected(mark_errc::store_failed));
+    CHECK(mark.store(sys_milliseconds(6ms)) == coterie::unexpected(mark_errc::store_failed));
     CHECK(read(dir.path() / "other") == "dear");
     CHECK(mark.load() == sys_milliseconds(5ms));
 }
@@ -285,10 +285,10 @@ TEST_CASE("a mark that nobody may read or write is an error") {
     const test::temporary_folder dir;
     const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
     fs::permissions(dir.path() / "mark", fs::perms::none);
-    CHECK(mark.load() == std::unexpected(mark_errc::load_failed));
+    CHECK(mark.load() == coterie::unexpected(mark_errc::load_failed));
     fs::permissions(dir.path() / "mark", fs::perms::owner_all);
     fs::permissions(dir.path(), fs::perms::owner_read | fs::perms::owner_exec);
-    CHECK(mark.store(sys_milliseconds(5ms)) == std::unexpected(mark_errc::store_failed));
+    CHECK(mark.store(sys_milliseconds(5ms)) == coterie::unexpected(mark_errc::store_failed));
     CHECK_FALSE(file_mark::create((dir.path() / "mark2").string()).has_value());
     fs::permissions(dir.path(), fs::perms::owner_all);
     CHECK(mark.load() == sys_milliseconds::min());
@@ -303,7 +303,7 @@ TEST_CASE("a disk that is full leaves the old mark") {
         const rlimit small{3, 3};
         ::setrlimit(RLIMIT_FSIZE, &small);
         const bool failed = mark.store(sys_milliseconds(1770076800000ms)) ==
-                            std::unexpected(mark_errc::store_failed);
+                            coterie::unexpected(mark_errc::store_failed);
         test::write_all(descriptor, failed ? "y" : "n", 1);
     });
     CHECK(child.output == "y");

@@ -4,7 +4,6 @@
 // Protocols for tests of one host: they send texts and keep what has come.
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +11,7 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 
 #include "support/host_protocols.hpp"
@@ -22,9 +22,9 @@ struct mailbox : quiet_protocol {
     using message = std::string;
     using output = protocol_output<std::string, std::string, std::string>;
 
-    std::expected<void, error> receive(const std::string& from, const std::string& text,
-                                       steady_time, output& out) {
-        if (text == "unwanted") return std::unexpected(error());
+    coterie::expected<void, error> receive(const std::string& from, const std::string& text,
+                                           steady_time, output& out) {
+        if (text == "unwanted") return coterie::unexpected(error());
         ++received;
         texts.push_back(text);
         senders.push_back(from);
@@ -59,8 +59,8 @@ struct diary : quiet_protocol {
     using snapshot = std::vector<std::string>;
     using output = protocol_output<std::string, std::string, std::string, record, snapshot>;
 
-    std::expected<void, error> receive(const std::string& from, const std::string& text,
-                                       steady_time, output& out) {
+    coterie::expected<void, error> receive(const std::string& from, const std::string& text,
+                                           steady_time, output& out) {
         if (text == "noted") {
             ++noted;
         } else {
@@ -98,8 +98,8 @@ struct ping : quiet_protocol {
     using message = std::uint64_t;
     using output = protocol_output<std::string, std::uint64_t, int>;
 
-    std::expected<void, error> receive(const std::string& from, std::uint64_t number, steady_time,
-                                       output& out) {
+    coterie::expected<void, error> receive(const std::string& from, std::uint64_t number,
+                                           steady_time, output& out) {
         if (number % 2 == 0 && --rounds == 0) return {};
         out.messages.push_back({.to = from, .message = number + 1, .via = via});
         return {};

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/adapt/posix_files.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -12,7 +13,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <expected>
 #include <filesystem>
 #include <span>
 #include <string>
@@ -65,7 +65,7 @@ file_log opened(posix_files& files, const std::string& directory) {
 /// what is left.
 class power_loss_files {
 public:
-    using done = std::expected<void, file_errc>;
+    using done = coterie::expected<void, file_errc>;
 
     explicit power_loss_files(std::string directory)
         : directory_(std::move(directory)), left_(rng(test::seed(), "power")) {
@@ -74,11 +74,11 @@ public:
     }
 
     done take_directory(const std::string& d) { return real_.take_directory(d); }
-    std::expected<std::vector<file_entry>, file_errc> list(const std::string& d) {
+    coterie::expected<std::vector<file_entry>, file_errc> list(const std::string& d) {
         return real_.list(d);
     }
-    std::expected<std::size_t, file_errc> read(const std::string& path, std::uint64_t offset,
-                                               std::span<std::byte> into) {
+    coterie::expected<std::size_t, file_errc> read(const std::string& path, std::uint64_t offset,
+                                                   std::span<std::byte> into) {
         return real_.read(path, offset, into);
     }
     done append(const std::string& path, std::span<const std::byte> data) {
@@ -206,7 +206,7 @@ TEST_CASE("a loss of power leaves real files with all that was acknowledged") {
 TEST_CASE("a directory belongs to one") {
     const test::temporary_folder folder;
     const std::string directory = (folder.path() / "log").string();
-    const auto in_use = std::unexpected(file_errc::in_use);
+    const auto in_use = coterie::unexpected(file_errc::in_use);
     {
         posix_files files;
         file_log l = opened(files, directory);
@@ -275,7 +275,7 @@ TEST_CASE("real files fail as the system says") {
     const std::string link = (folder.path() / "link").string();
     const std::string file = (folder.path() / "file").string();
     posix_files files;
-    const auto not_found = std::unexpected(file_errc::not_found);
+    const auto not_found = coterie::unexpected(file_errc::not_found);
     std::array<std::byte, 4> buffer{};
     CHECK(files.take_directory(nowhere) == not_found);
     CHECK(files.list(nowhere).error() == file_errc::not_found);
@@ -290,7 +290,7 @@ TEST_CASE("real files fail as the system says") {
     REQUIRE(files.append(file, bytes_of("abcdef")));
     fs::create_symlink("file", link);
     fs::create_directory(folder.path() / "folder");
-    CHECK(files.append(link, {}) == std::unexpected(file_errc::not_allowed));
+    CHECK(files.append(link, {}) == coterie::unexpected(file_errc::not_allowed));
     CHECK(files.list(folder.path().string()).value() == std::vector<file_entry>{{"file", 6}});
     CHECK(files.read(file, 4, buffer) == 2);
     CHECK(files.read(file, 9, buffer) == 0);

@@ -6,13 +6,16 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
+#include <coterie/retry/backoff.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/retry_budget.hpp>
 
@@ -126,8 +129,9 @@ TEST_CASE("the classifier and the observer of retry_on see the exception itself"
 TEST_CASE("retry_on throws call_refused only if the operation never ran") {
     retry::circuit_breaker<> breaker({.minimum_calls = 2, .open_for = hours(24)});
     status_log log;
-    const adapt::retry_options guarded{.gates = retry::pipeline{retry::breaker_gate{breaker}},
-                                       .observer = log};
+    retry::pipeline gates{retry::breaker_gate{breaker}};
+    const adapt::retry_options<decltype(gates), retry::no_budget, status_log> guarded{
+        .gates = gates, .observer = log};
     const auto call = [&] {
         adapt::retry_on<http_error>(at_once, always_fails, error_class::transient, guarded);
     };
@@ -144,11 +148,25 @@ TEST_CASE("retry_on throws call_refused only if the operation never ran") {
         "no attempt was made: refused by the deadline");
 }
 
+#if !COTERIE_DETAIL_AGGREGATE_GUIDES
+TEST_CASE("designated initializers give the template arguments of options, policies and backoffs") {
+    status_log log;
+    const adapt::retry_options options{.observer = log};
+    CHECK(&options.observer == &log);
+
+    constexpr retry::retry_policy policy{
+        .backoff = retry::constant_backoff{.jitter = retry::equal_jitter{}}};
+    STATIC_REQUIRE(
+        std::is_same_v<decltype(policy.backoff), retry::constant_backoff<retry::equal_jitter>>);
+}
+#endif
+
 TEST_CASE("retry_on rethrows the last exception when the budget is spent") {
     retry::quota_budget budget({.tokens = 5, .retry_cost = 5});
     const auto call = [&] {
-        adapt::retry_on<http_error>(at_once, always_fails, error_class::transient,
-                                    adapt::retry_options{.budget = budget});
+        adapt::retry_on<http_error>(
+            at_once, always_fails, error_class::transient,
+            adapt::retry_options<retry::pipeline<>, decltype(budget)>{.budget = budget});
     };
     CHECK(status_of(call) == 502);
     CHECK(status_of(call) == 501);

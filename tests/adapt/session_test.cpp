@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/adapt/session.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <initializer_list>
 #include <span>
 #include <string>
@@ -69,10 +69,10 @@ bytes sealed(link_end& from, std::string_view text) {
     return packet;
 }
 
-std::expected<bytes, session_errc> opened(link_end& by, const bytes& packet) {
+coterie::expected<bytes, session_errc> opened(link_end& by, const bytes& packet) {
     bytes reply;
     const auto got = by.receive(packet, reply);
-    if (!got) return std::unexpected(got.error());
+    if (!got) return coterie::unexpected(got.error());
     REQUIRE(got->kind == packet_kind::payload);
     return bytes(got->payload.begin(), got->payload.end());
 }
@@ -284,7 +284,8 @@ TEST_CASE("a handshake is of one cluster, one channel, and the two nodes that it
         const auto got = end.receive(packet, reply);
         CHECK(reply.empty() == !got.has_value());
         CHECK_FALSE(end.is_established());
-        return got.has_value() ? std::expected<void, session_errc>() : std::unexpected(got.error());
+        return got.has_value() ? coterie::expected<void, session_errc>()
+                               : coterie::unexpected(got.error());
     };
     const auto hello_to = [](std::string peer) {
         bytes hello;
@@ -425,8 +426,8 @@ namespace {
 struct scarce_entropy {
     int* left;
     seeded_entropy source{1};
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
-        if (--*left < 0) return std::unexpected(entropy_errc::not_ready);
+    coterie::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+        if (--*left < 0) return coterie::unexpected(entropy_errc::not_ready);
         return source.fill(out);
     }
 };

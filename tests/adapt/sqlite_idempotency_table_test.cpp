@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 #include <coterie/adapt/sqlite_idempotency_table.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <sqlite3.h>
 
@@ -8,7 +9,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -29,6 +29,7 @@
 #include "adapt/sqlite_disk.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
+#include "support/has_substring.hpp"
 #include "support/seed.hpp"
 #include "support/temporary_folder.hpp"
 
@@ -139,14 +140,14 @@ TEST_CASE("work in flight is never run beside itself, however long it takes") {
 
 TEST_CASE("work that throws or returns an error runs again, and is told so") {
     service s;
-    using fallible = std::expected<std::string, int>;
+    using fallible = coterie::expected<std::string, int>;
     SECTION("it throws") {
         const auto throws = []() -> std::string { throw std::runtime_error("down"); };
         CHECK_THROWS_AS(s.calls->run("a", "request", throws).has_value(), std::runtime_error);
     }
     SECTION("it returns an error") {
         const auto result =
-            s.calls->run("a", "request", []() -> fallible { return std::unexpected(503); });
+            s.calls->run("a", "request", []() -> fallible { return coterie::unexpected(503); });
         CHECK(result.value().error() == 503);
     }
     CHECK(s.run("a") == "a 1");
@@ -317,8 +318,8 @@ TEST_CASE("a table opens only its own kind of file, and only once") {
     using strings = adapt::sqlite_idempotency_table<>;
     const std::string calls = (folder.path() / "calls.sqlite").string();
     const std::string store = (folder.path() / "store.sqlite").string();
-    CHECK(to_string(strings::open(calls, {.remember_for = seconds(0)}).error())
-              .contains("remember_for"));
+    CHECK(test::has_substring(to_string(strings::open(calls, {.remember_for = seconds(0)}).error()),
+                              "remember_for"));
     CHECK(!std::filesystem::exists(calls));
     {
         const auto first = strings::open(calls);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/adapt/sqlite_store.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <signal.h>
 #include <sqlite3.h>
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <filesystem>
 #include <fstream>
 #include <iterator>

@@ -20,6 +20,7 @@
 #include <coterie/replication/store_operation.hpp>
 
 #include "support/catch.hpp"
+#include "support/has_substring.hpp"
 #include "support/store_suite.hpp"
 #include "support/temporary_folder.hpp"
 
@@ -55,7 +56,7 @@ public:
     void rot(const std::string& text) const {
         std::fstream file(path(), std::ios::binary | std::ios::in | std::ios::out);
         const std::string bytes(std::istreambuf_iterator<char>(file), {});
-        REQUIRE(bytes.contains(text));
+        REQUIRE(test::has_substring(bytes, text));
         for (auto at = bytes.find(text); at != std::string::npos; at = bytes.find(text, at + 1))
             file.seekp(static_cast<std::streamoff>(at + text.size() - 1)).put('!');
     }
@@ -63,7 +64,7 @@ public:
     void flip(const std::string& text, std::streamoff distance) const {
         std::fstream file(path(), std::ios::binary | std::ios::in | std::ios::out);
         const std::string bytes(std::istreambuf_iterator<char>(file), {});
-        REQUIRE(bytes.contains(text));
+        REQUIRE(test::has_substring(bytes, text));
         for (auto at = bytes.find(text); at != std::string::npos; at = bytes.find(text, at + 1)) {
             const std::streamoff hit = static_cast<std::streamoff>(at) + distance;
             file.seekp(hit).put(static_cast<char>(bytes[static_cast<std::size_t>(hit)] ^ 1));

@@ -183,7 +183,7 @@ TEST_CASE("the last dot of all has no next one") {
     causality::causal_context<> c;
     c.insert({r, max_counter});
     CHECK(c.contains({r, max_counter}));
-    CHECK(c.next(r) == std::unexpected(causality_errc::counter_exhausted));
+    CHECK(c.next(r) == coterie::unexpected(causality_errc::counter_exhausted));
     CHECK(c.next({2, 0}).value() == causality::dot<>{{2, 0}, 1});
     c.insert_range({r, 1, max_counter - 1});
     CHECK(c.contiguous().at(r) == max_counter);

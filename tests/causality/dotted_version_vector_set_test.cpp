@@ -144,7 +144,7 @@ TEST_CASE("a server that has counted to the end says so, and does not change") {
     all.raise(1, max_counter);
     (void)s.put({}, 1, 1);
     const auto before = s;
-    CHECK(s.put(all, 2, 1) == std::unexpected(causality_errc::counter_exhausted));
+    CHECK(s.put(all, 2, 1) == coterie::unexpected(causality_errc::counter_exhausted));
     CHECK(s == before);
     CHECK(s.put(all, 2, 2).has_value());
     CHECK(s.values() == std::vector<int>{2});

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/causality/hybrid_logical_clock.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <algorithm>
 #include <array>
@@ -9,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
-#include <expected>
 #include <fstream>
 #include <functional>
 #include <limits>
@@ -56,7 +56,7 @@ using coterie::test::some_day;
 namespace {
 
 using std::chrono::milliseconds;
-using stamped = std::expected<hybrid_timestamp, clock_error>;
+using stamped = coterie::expected<hybrid_timestamp, clock_error>;
 
 constexpr std::uint64_t max_physical = hybrid_timestamp::max_physical;
 
@@ -77,8 +77,8 @@ constexpr hybrid_timestamp at(sys_milliseconds physical, std::uint64_t logical) 
     return at(static_cast<std::uint64_t>(physical.time_since_epoch().count()), logical);
 }
 
-std::unexpected<clock_error> refused(clock_errc code, milliseconds ahead = {}) {
-    return std::unexpected(clock_error{code, ahead});
+coterie::unexpected<clock_error> refused(clock_errc code, milliseconds ahead = {}) {
+    return coterie::unexpected(clock_error{code, ahead});
 }
 
 std::string said(const stamped& x) { return x.has_value() ? x->to_string() : to_string(x.error()); }
@@ -541,13 +541,13 @@ struct eventful_mark {
     std::uint64_t stores = 0;
     std::function<void()> during = [] {};
 
-    std::expected<sys_milliseconds, mark_errc> load() const {
-        if (load_fails) return std::unexpected(mark_errc::load_failed);
+    coterie::expected<sys_milliseconds, mark_errc> load() const {
+        if (load_fails) return coterie::unexpected(mark_errc::load_failed);
         return t;
     }
-    std::expected<void, mark_errc> store(sys_milliseconds next) {
+    coterie::expected<void, mark_errc> store(sys_milliseconds next) {
         during();
-        if (store_fails) return std::unexpected(mark_errc::store_failed);
+        if (store_fails) return coterie::unexpected(mark_errc::store_failed);
         CHECK(next > t);
         t = next;
         ++stores;
@@ -664,7 +664,7 @@ TEMPLATE_TEST_CASE("what is wrong with the mark is the error of every call", "",
             CHECK(clock.now() == failed);
             CHECK(clock.receive(at(some_day, 0)) == failed);
         }
-        CHECK(clock.resume() == std::unexpected(clock_error{clock_errc::mark_failed}));
+        CHECK(clock.resume() == coterie::unexpected(clock_error{clock_errc::mark_failed}));
         CHECK(mark.stores == 0);
         mark.load_fails = false;
         mark.t = sys_milliseconds(some_day + 7ms);

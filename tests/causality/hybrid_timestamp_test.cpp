@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <algorithm>
 #include <array>
@@ -7,7 +8,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <random>
 #include <span>
 #include <string>
@@ -70,12 +70,14 @@ TEST_CASE("a hybrid timestamp is a word of two parts, in the order of the word")
 TEST_CASE("a hybrid timestamp is composed of what 48 and 16 bits hold") {
     using t = sys_milliseconds;
     CHECK(hybrid_timestamp::compose(t(0ms), 0) == hybrid_timestamp());
-    CHECK(hybrid_timestamp::compose(t(-1ms), 0) == std::unexpected(clock_errc::before_epoch));
-    CHECK(hybrid_timestamp::compose(t::min(), 0) == std::unexpected(clock_errc::before_epoch));
+    CHECK(hybrid_timestamp::compose(t(-1ms), 0) == coterie::unexpected(clock_errc::before_epoch));
+    CHECK(hybrid_timestamp::compose(t::min(), 0) == coterie::unexpected(clock_errc::before_epoch));
     const t last(milliseconds(static_cast<std::int64_t>(max_physical)));
     CHECK(hybrid_timestamp::compose(last, 0xFFFF).value().word() == ~std::uint64_t{0});
-    CHECK(hybrid_timestamp::compose(last + 1ms, 0) == std::unexpected(clock_errc::time_exhausted));
-    CHECK(hybrid_timestamp::compose(t::max(), 0) == std::unexpected(clock_errc::time_exhausted));
+    CHECK(hybrid_timestamp::compose(last + 1ms, 0) ==
+          coterie::unexpected(clock_errc::time_exhausted));
+    CHECK(hybrid_timestamp::compose(t::max(), 0) ==
+          coterie::unexpected(clock_errc::time_exhausted));
 }
 
 TEST_CASE("a hybrid timestamp's text is both parts in decimal") {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/causality/lamport_clock.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <random>
 #include <set>
@@ -32,7 +32,7 @@ using coterie::causality::lamport_timestamp;
 namespace {
 
 constexpr std::uint64_t most = std::numeric_limits<std::uint64_t>::max();
-constexpr std::unexpected exhausted(clock_errc::counter_exhausted);
+constexpr coterie::unexpected exhausted(clock_errc::counter_exhausted);
 
 constexpr std::uint64_t after_a_message() {
     lamport_clock here(6), there;
@@ -95,8 +95,8 @@ TEMPLATE_TEST_CASE(
     "one message does not use up a Lamport clock that says how far ahead (meshguard#121)", "",
     lamport_clock, atomic_lamport_clock) {
     TestType clock(5);
-    CHECK(clock.receive(most, 1'000) == std::unexpected(clock_errc::remote_too_far_ahead));
-    CHECK(clock.receive(1'006, 1'000) == std::unexpected(clock_errc::remote_too_far_ahead));
+    CHECK(clock.receive(most, 1'000) == coterie::unexpected(clock_errc::remote_too_far_ahead));
+    CHECK(clock.receive(1'006, 1'000) == coterie::unexpected(clock_errc::remote_too_far_ahead));
     CHECK(clock.time() == 5);
     CHECK(clock.receive(1'005, 1'000) == 1'006U);
     CHECK(clock.receive(2, 0) == 1'007U);

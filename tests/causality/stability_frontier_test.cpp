@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/causality/stability_frontier.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <random>
 #include <string>
@@ -52,7 +52,7 @@ TEST_CASE("stable is what the least informed member has seen") {
     }
     SECTION("who is no member does not count") {
         CHECK(f.observe("c", counts({9, 9})) ==
-              std::unexpected(causality::causality_errc::unknown_member));
+              coterie::unexpected(causality::causality_errc::unknown_member));
         CHECK(f.stable() == counts({3, 2}));
     }
     SECTION("a new member holds it back until it is heard of") {

@@ -183,7 +183,7 @@ TEST_CASE("a vector clock that has counted to the end says so, and does not chan
     causality::vector_clock<> clock(events);
     CHECK(clock.increment(r).value() == causality::dot<>{r, max_counter});
     const auto before = clock;
-    CHECK(clock.increment(r) == std::unexpected(causality_errc::counter_exhausted));
+    CHECK(clock.increment(r) == coterie::unexpected(causality_errc::counter_exhausted));
     CHECK(clock == before);
     CHECK(clock.increment(s).has_value());
     CHECK(std::string(describe(causality_errc::counter_exhausted)) ==

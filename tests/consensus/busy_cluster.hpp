@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
@@ -16,6 +15,7 @@
 
 #include <coterie/consensus/raft.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::test {
@@ -42,7 +42,7 @@ struct coterie::codec<coterie::test::transfer> {
         w.fixed(c.account);
         w.fixed(c.amount);
     }
-    static std::expected<transfer, decode_error> decode(reader& r) {
+    static coterie::expected<transfer, decode_error> decode(reader& r) {
         const auto account = r.fixed<std::uint64_t>();
         return r.result(transfer{account, r.fixed<std::uint64_t>()});
     }

@@ -2,13 +2,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/consensus/replicated.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
 #include "consensus/raft_cluster.hpp"
@@ -45,7 +45,7 @@ struct coterie::codec<collection> {
     static void encode(writer& w, const collection& x) {
         codec<std::vector<std::int64_t>>::encode(w, x.all);
     }
-    static std::expected<collection, decode_error> decode(reader& r) {
+    static coterie::expected<collection, decode_error> decode(reader& r) {
         return r.result(collection{r.value<std::vector<std::int64_t>>()});
     }
 };
@@ -127,7 +127,7 @@ struct balance {
 template <>
 struct coterie::codec<natural> {
     static void encode(writer& w, const natural& x) { w.svarint(x.value); }
-    static std::expected<natural, decode_error> decode(reader& r) {
+    static coterie::expected<natural, decode_error> decode(reader& r) {
         const natural x{r.svarint()};
         if (x.value < 0) return r.fail(decode_errc::invalid_value);
         return r.result(x);
@@ -137,7 +137,7 @@ struct coterie::codec<natural> {
 template <>
 struct coterie::codec<balance> {
     static void encode(writer& w, const balance& x) { codec<natural>::encode(w, x.sum); }
-    static std::expected<balance, decode_error> decode(reader& r) {
+    static coterie::expected<balance, decode_error> decode(reader& r) {
         return r.result(balance{r.value<natural>()});
     }
 };
@@ -227,7 +227,7 @@ TEST_CASE("a command after a restart is applied, whatever boot is") {
 TEST_CASE("a command that its codec does not decode is refused") {
     three_nodes<balance> c;
     for (const char* name : {"a", "b", "c"}) {
-        CHECK(c.submit(name, {-1}) == std::unexpected(raft_errc::unreadable));
+        CHECK(c.submit(name, {-1}) == coterie::unexpected(raft_errc::unreadable));
         CHECK(c.submit(name, {11}).has_value());
     }
     c.run(1s);
@@ -240,7 +240,7 @@ TEST_CASE("a command that its codec does not decode is refused") {
     const persist_token written = out.records.back().token;
     out.clear();
     alone.persisted(written, {}, out);
-    CHECK(alone.propose(natural{-1}, {}, out) == std::unexpected(raft_errc::unreadable));
+    CHECK(alone.propose(natural{-1}, {}, out) == coterie::unexpected(raft_errc::unreadable));
     CHECK(alone.propose(natural{1}, {}, out).has_value());
 }
 
@@ -275,8 +275,9 @@ TEST_CASE("a node whose stored state cannot be decoded takes no part") {
     node.restore(1, {.vote = {}, .index = 1, .members = {.voters = {"a"}}, .state = {}});
     node.start({}, out);
     node.tick(steady_time(1h), out);
-    CHECK(node.submit(natural{1}, steady_time(1h), out) == std::unexpected(raft_errc::unreadable));
-    CHECK(node.read(steady_time(1h), out) == std::unexpected(raft_errc::unreadable));
+    CHECK(node.submit(natural{1}, steady_time(1h), out) ==
+          coterie::unexpected(raft_errc::unreadable));
+    CHECK(node.read(steady_time(1h), out) == coterie::unexpected(raft_errc::unreadable));
     CHECK(node.status().unreadable_snapshots == 1);
     CHECK(out.empty());
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <set>
@@ -40,7 +40,7 @@ using nlohmann::json;
 
 namespace {
 
-using result = std::expected<configuration, configuration_errc>;
+using result = coterie::expected<configuration, configuration_errc>;
 
 constexpr auto voter = change_kind::add_voter;
 constexpr auto learner = change_kind::add_learner;
@@ -201,10 +201,10 @@ TEST_CASE("a change takes the shortest path, or the one that is named") {
     CHECK(changed(two, change_path::joint_until_left) == "voters=(b c d)&&(a b c)");
     const auto joint = change(three, two, change_path::shortest);
     for (const auto path : {change_path::shortest, change_path::joint})
-        CHECK(change(*joint, one, path) == std::unexpected(configuration_errc::already_joint));
+        CHECK(change(*joint, one, path) == coterie::unexpected(configuration_errc::already_joint));
     const std::vector<member_change> all{{removed, "a"}, {learner, "b"}, {removed, "c"}};
     for (const auto path : {change_path::shortest, change_path::joint})
-        CHECK(change(three, all, path) == std::unexpected(configuration_errc::no_voters));
+        CHECK(change(three, all, path) == coterie::unexpected(configuration_errc::no_voters));
 }
 
 TEST_CASE("a change cannot name nobody, nor make more than 64 members") {
@@ -215,13 +215,13 @@ TEST_CASE("a change cannot name nobody, nor make more than 64 members") {
     const auto with = [&full](change_kind what, const std::string& name) {
         return change_one(full, std::array{member_change{what, name}});
     };
-    CHECK(with(learner, "o") == std::unexpected(configuration_errc::too_many_members));
-    CHECK(with(voter, "o") == std::unexpected(configuration_errc::too_many_members));
+    CHECK(with(learner, "o") == coterie::unexpected(configuration_errc::too_many_members));
+    CHECK(with(voter, "o") == coterie::unexpected(configuration_errc::too_many_members));
     CHECK(with(voter, "n20").has_value());
-    CHECK(with(removed, "") == std::unexpected(configuration_errc::invalid_name));
+    CHECK(with(removed, "") == coterie::unexpected(configuration_errc::invalid_name));
     CHECK(with(removed, std::string(127, 'x')).has_value());
     CHECK(with(removed, std::string(128, 'x')) ==
-          std::unexpected(configuration_errc::invalid_name));
+          coterie::unexpected(configuration_errc::invalid_name));
 }
 
 TEST_CASE("a disk is forgotten with its member, and not before") {
@@ -251,10 +251,10 @@ TEST_CASE("random changes do what they do to sets") {
             if (before.counted(before.voters) == before.voters.size()) {
                 CHECK(leave_joint(from) == after.written(false));
                 CHECK(change_one(from, changes) ==
-                      std::unexpected(configuration_errc::already_joint));
+                      coterie::unexpected(configuration_errc::already_joint));
                 continue;
             }
-            CHECK(leave_joint(from) == std::unexpected(configuration_errc::unheard_voters));
+            CHECK(leave_joint(from) == coterie::unexpected(configuration_errc::unheard_voters));
             // Nothing has happened yet, but that more nodes learn.
             after = before;
             after.outgoing.clear();
@@ -272,16 +272,16 @@ TEST_CASE("random changes do what they do to sets") {
         const result joint = enter_joint(from, changes, i % 2 == 0);
         after.outgoing.clear();
         if (after.voters.empty()) {
-            CHECK(one == std::unexpected(configuration_errc::no_voters));
-            CHECK(joint == std::unexpected(configuration_errc::no_voters));
+            CHECK(one == coterie::unexpected(configuration_errc::no_voters));
+            CHECK(joint == coterie::unexpected(configuration_errc::no_voters));
             ++refused;
             continue;
         }
         const std::size_t counted = before.counted(after.voters);
         if (after.changed_since(before) > 1)
-            CHECK(one == std::unexpected(configuration_errc::several_voters));
+            CHECK(one == coterie::unexpected(configuration_errc::several_voters));
         else if (counted < before.counted(before.voters) && counted < after.voters.size())
-            CHECK(one == std::unexpected(configuration_errc::unheard_voters));
+            CHECK(one == coterie::unexpected(configuration_errc::unheard_voters));
         else
             CHECK(one == after.written(false));
         after.outgoing = before.voters;
@@ -352,7 +352,7 @@ TEST_CASE("a rule binds the voters, and learners may change") {
     CHECK(to(learner, "e")->commit_rule == c.commit_rule);
     for (const auto& refused :
          {to(voter, "e"), to(removed, "a"), to(learner, "a"), enter_joint(c, {}, true)})
-        CHECK(refused == std::unexpected(configuration_errc::bound_by_rule));
+        CHECK(refused == coterie::unexpected(configuration_errc::bound_by_rule));
 }
 
 TEST_CASE("rules are accepted exactly where all pairs of quorums meet that must") {

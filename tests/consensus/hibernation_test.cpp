@@ -201,7 +201,7 @@ TEST_CASE("a removed node that goes on running does not depose a hibernating lea
 TEST_CASE("a leader that cannot tell yet who responds stays awake for the next attempt") {
     sleeping_cluster c;
     CHECK(c.change("a", {{change_kind::remove, "c"}}) ==
-          std::unexpected(raft_errc::change_pending));
+          coterie::unexpected(raft_errc::change_pending));
     c.run(30s);
     CHECK(c.change("a", {{change_kind::remove, "c"}}).has_value());
     c.crash("c");

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <vector>
 
@@ -15,6 +14,7 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -366,7 +366,8 @@ TEST_CASE(
     cluster c({"a", "b", "c", "d"}, {}, "choose(2, a, b, c, d)");
     REQUIRE(c.elect("a"));
     commit(c, "a", {1});
-    CHECK(c.change("a", {{change_kind::remove, "b"}}) == std::unexpected(raft_errc::bad_change));
+    CHECK(c.change("a", {{change_kind::remove, "b"}}) ==
+          coterie::unexpected(raft_errc::bad_change));
     c.lose_disk("b");
     c.run(seconds(1));
     c.lose_if(
@@ -393,7 +394,8 @@ TEST_CASE("a healthy voter is not removed beside one that responds but stores no
         c.run(seconds(5));
         c.set_writing(full, false);
         for (int i = 0; i < 4; ++i) commit(c, "a", {i});
-        CHECK(c.change("a", {{change_kind::remove, "c"}}) == std::unexpected(raft_errc::no_quorum));
+        CHECK(c.change("a", {{change_kind::remove, "c"}}) ==
+              coterie::unexpected(raft_errc::no_quorum));
         change(c, change_kind::remove, full);
     }
 }
@@ -408,7 +410,7 @@ TEST_CASE("a healthy voter is not removed beside a dead one") {
         for (const raft_errc why : {raft_errc::change_pending, raft_errc::no_quorum}) {
             for (const change_kind what : {change_kind::remove, change_kind::add_learner})
                 for (const char* healthy : {"a", "b"})
-                    CHECK(c.change("a", {{what, healthy}}) == std::unexpected(why));
+                    CHECK(c.change("a", {{what, healthy}}) == coterie::unexpected(why));
             c.run(seconds(2));
         }
         change(c, change_kind::remove, "c");

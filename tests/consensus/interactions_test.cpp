@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/consensus/raft.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -194,7 +194,7 @@ private:
 
     /// Keeps the error of a call. Returns: whether the call succeeded.
     template <class T>
-    bool note(const std::expected<T, raft_errc>& result) {
+    bool note(const coterie::expected<T, raft_errc>& result) {
         if (!result.has_value()) refusal_ = describe(result.error());
         return result.has_value();
     }

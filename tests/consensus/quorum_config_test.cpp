@@ -207,7 +207,7 @@ TEST_CASE("who elects by one configuration hears of all that was committed by it
             if (uniform_below(random, 2U) == 0) heard.push_back({name, 1});
         for (const auto& to :
              {change_one(from, changes), enter_joint(from, changes, false), leave_joint(from),
-              std::expected<configuration, configuration_errc>(add_disks(from, heard))}) {
+              coterie::expected<configuration, configuration_errc>(add_disks(from, heard))}) {
             if (!to.has_value()) continue;
             ++neighbours;
             CAPTURE(to_string(from), to_string(*to));

@@ -3,6 +3,7 @@
 // Pending work has a deadline, and a tick leaves none in the past.
 
 #include <chrono>
+#include <cstddef>
 
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/keyspace.hpp>
@@ -20,7 +21,8 @@ using std::chrono::seconds;
 
 TEST_CASE("a tick of a client whose servers fall silent leaves no deadline in the past") {
     // With room for two requests, the store is unavailable for the registration.
-    coordination::client c({.servers = {"s", "t"}, .max_waiting = GENERATE(2UZ, 100UZ)}, rng(1));
+    coordination::client c(
+        {.servers = {"s", "t"}, .max_waiting = GENERATE(std::size_t{2}, std::size_t{100})}, rng(1));
     steady_time now;
     coordination::client::output out;
     c.keep("service", "here", now, out);

@@ -16,6 +16,7 @@
 
 #include "coordination/scripted_store.hpp"
 #include "support/catch.hpp"
+#include "support/has_substring.hpp"
 
 using namespace coterie;
 using coordination::client;
@@ -70,7 +71,8 @@ TEST_CASE("a transaction that is denied names the marks, which need rights too")
         if (q.what != request::commit) return {};
         return reply{.error = store_errc::denied};
     };
-    CHECK(s.last(s.commit({.then = {put("app/k", "v")}})).reason.contains("coterie/clients/"));
+    CHECK(test::has_substring(s.last(s.commit({.then = {put("app/k", "v")}})).reason,
+                              "coterie/clients/"));
 }
 
 TEST_CASE("a renewal that is refused is repeated while the lease lasts") {
@@ -130,7 +132,7 @@ TEST_CASE("a lease that the server shortens too much for stop_time is refused at
     const auto e = s.last(s.lock("door"));
     const bool fits = stop_time == seconds(10);
     CHECK(e.error == (fits ? store_errc::none : store_errc::misconfigured));
-    CHECK(e.reason.contains("26000 ms") == !fits);
+    CHECK(test::has_substring(e.reason, "26000 ms") == !fits);
     CHECK(s.keys.leases().size() == (fits ? 1U : 0U));
 }
 

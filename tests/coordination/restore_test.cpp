@@ -13,6 +13,7 @@
 
 #include "coordination/scripted_store.hpp"
 #include "support/catch.hpp"
+#include "support/has_substring.hpp"
 
 using namespace coterie;
 using coordination::all_below;
@@ -99,7 +100,7 @@ TEST_CASE("a restore ends the lease, so that no lock that was given back returns
     s.restart_with(backup);
     s.run_for(seconds(5));
     CHECK(s.last(held).what == lost);
-    CHECK(s.last(held).reason.contains("restored"));
+    CHECK(test::has_substring(s.last(held).reason, "restored"));
     const auto again = s.last(s.lock("door"));
     CHECK(again.what == acquired);
     CHECK(again.token < before);

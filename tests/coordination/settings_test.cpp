@@ -87,7 +87,8 @@ TEST_CASE("clients with equal random numbers use different leases and request nu
 }
 
 TEST_CASE("a request or a response that the host cannot carry fails, and costs no lock") {
-    test::world_bench b(GENERATE(1UZ, 3UZ), test::seed(), {}, {.max_message = 8'000});
+    test::world_bench b(GENERATE(std::size_t{1}, std::size_t{3}), test::seed(), {},
+                        {.max_message = 8'000});
     b.add("a");
     const auto lock = b.lock("a", "door");
     b.wait_for("a", lock, acquired);

@@ -2,6 +2,8 @@
 //
 // The stores of this library do what every store must, in the simulated world.
 
+#include <cstddef>
+
 #include "support/catch.hpp"
 #include "support/coordination_suite.hpp"
 
@@ -10,7 +12,7 @@
 using namespace coterie;
 
 TEST_CASE("the stores of this library do what every store must") {
-    const auto servers = GENERATE(1UZ, 3UZ);  // in memory, or replicated
+    const auto servers = GENERATE(std::size_t{1}, std::size_t{3});  // in memory, or replicated
     test::world_bench b(servers);
     SECTION("locks") { check_lock(b); }
     SECTION("lost holders") { check_lost_holder(b); }

@@ -30,8 +30,9 @@ TEST_CASE("a used time is never offered again, and an unused one is while the sp
         worker_times times{};
         std::vector<bool> is_used(1'000);
         for (std::size_t claims = 1; claims <= 50; ++claims) {
-            const std::size_t from = uniform_between(random, 0UZ, 990UZ);
-            const std::size_t until = from + uniform_between(random, 1UZ, 10UZ);
+            const std::size_t from = uniform_between(random, std::size_t{0}, std::size_t{990});
+            const std::size_t until =
+                from + uniform_between(random, std::size_t{1}, std::size_t{10});
             times = times.with_used({millisecond_number(from), millisecond_number(until)});
             times.unused = worker_times::read_unused(times.unused_text());
             for (std::size_t t = from; t < until; ++t) is_used[t] = true;

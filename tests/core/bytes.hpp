@@ -9,10 +9,12 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
+
 namespace coterie::test {
 
 /// The bytes of "0a 1B ff"; what is no hexadecimal digit separates.
-constexpr std::vector<std::byte> from_hex(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR std::vector<std::byte> from_hex(std::string_view text) {
     std::vector<std::byte> bytes;
     int high = -1;
     for (const char c : text) {

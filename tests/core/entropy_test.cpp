@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <vector>
 
@@ -28,16 +28,16 @@ std::string bytes_of(seeded_entropy source, std::size_t size) {
 }
 
 struct may_throw {
-    std::expected<void, entropy_errc> fill(std::span<std::byte>);
+    coterie::expected<void, entropy_errc> fill(std::span<std::byte>);
 };
 struct other_error {
-    std::expected<void, int> fill(std::span<std::byte>) noexcept;
+    coterie::expected<void, int> fill(std::span<std::byte>) noexcept;
 };
 struct silent {
     void fill(std::span<std::byte>) noexcept;
 };
 struct counting {
-    std::expected<std::size_t, entropy_errc> fill(std::span<std::byte>) noexcept;
+    coterie::expected<std::size_t, entropy_errc> fill(std::span<std::byte>) noexcept;
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 
 #include <algorithm>
@@ -6,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <map>
 #include <optional>
 #include <set>
@@ -100,8 +100,8 @@ struct order {
 
 /// A source that has nothing.
 struct no_entropy {
-    static std::expected<void, coterie::entropy_errc> fill(std::span<std::byte>) noexcept {
-        return std::unexpected(coterie::entropy_errc::not_ready);
+    static coterie::expected<void, coterie::entropy_errc> fill(std::span<std::byte>) noexcept {
+        return coterie::unexpected(coterie::entropy_errc::not_ready);
     }
 };
 

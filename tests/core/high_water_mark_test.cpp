@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 
 #include <chrono>
-#include <expected>
 
 #include <coterie/core/text.hpp>
 
@@ -18,10 +18,10 @@ using coterie::sys_milliseconds;
 namespace {
 
 struct cannot_store {
-    std::expected<sys_milliseconds, mark_errc> load() const;
+    coterie::expected<sys_milliseconds, mark_errc> load() const;
 };
 struct tells_nothing {
-    std::expected<sys_milliseconds, mark_errc> load() const;
+    coterie::expected<sys_milliseconds, mark_errc> load() const;
     void store(sys_milliseconds);
 };
 

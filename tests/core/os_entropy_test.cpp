@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 
 #include <sys/resource.h>
@@ -10,7 +11,6 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
-#include <expected>
 #include <span>
 #include <string>
 #include <thread>
@@ -45,13 +45,13 @@ namespace {
 // The archetype of a source, for tests: it counts, remembers what it was asked for, and fails on demand.
 class fake_source {
 public:
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    coterie::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         ++calls;
         sizes += std::to_string(out.size()) + " ";
         if (failing) {
             // A source that fails may have written: what it left must not be used.
             std::fill(out.begin(), out.end(), std::byte{0x5A});
-            return std::unexpected(error);
+            return coterie::unexpected(error);
         }
         for (std::size_t i = 0; i < out.size(); ++i) {
             out[i] = static_cast<std::byte>((static_cast<std::size_t>(calls) * 37 + i) & 0xFF);

@@ -27,7 +27,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
@@ -35,6 +34,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/status_text.hpp>
 
@@ -124,8 +124,8 @@ public:
     // --- what the application asks for ---
 
     /// Sends a note to the peer. A crash can lose it until it is durable. Errors: full.
-    std::expected<void, error> send(const std::string& text, steady_time now, output& out) {
-        if (waiting_.size() >= most_waiting) return std::unexpected(error::full);  // 6.
+    coterie::expected<void, error> send(const std::string& text, steady_time now, output& out) {
+        if (waiting_.size() >= most_waiting) return coterie::unexpected(error::full);  // 6.
         observe(now);
         const message note{++last_number_, text};
         waiting_.push_back({.to = peer_, .message = note, .after = write(note, out)});  // 4.
@@ -143,8 +143,8 @@ public:
     }
 
     /// Errors: unknown_sender, gap, never_sent.
-    std::expected<void, error> receive(address from, const message& m, steady_time now,
-                                       output& out) {
+    coterie::expected<void, error> receive(address from, const message& m, steady_time now,
+                                           output& out) {
         if (const auto sound = check(from, m); !sound.has_value()) {  // 3.
             ++refused_;
             return sound;
@@ -214,11 +214,11 @@ private:
         now_ = now;
     }
 
-    [[nodiscard]] std::expected<void, error> check(address from, const message& m) const {
-        if (from != peer_) return std::unexpected(error::unknown_sender);
-        if (m.text.has_value() && m.number > delivered_ + 1) return std::unexpected(error::gap);
+    [[nodiscard]] coterie::expected<void, error> check(address from, const message& m) const {
+        if (from != peer_) return coterie::unexpected(error::unknown_sender);
+        if (m.text.has_value() && m.number > delivered_ + 1) return coterie::unexpected(error::gap);
         if (!m.text.has_value() && m.number > last_number_)
-            return std::unexpected(error::never_sent);
+            return coterie::unexpected(error::never_sent);
         return {};
     }
 

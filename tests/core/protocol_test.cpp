@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 
 #include <algorithm>
@@ -6,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -58,7 +58,7 @@ struct complete {
     using error = int;
     using output = protocol_output<int, std::string, int>;
     void start(steady_time, output&);
-    std::expected<void, error> receive(const address&, const message&, steady_time, output&);
+    coterie::expected<void, error> receive(const address&, const message&, steady_time, output&);
     void tick(steady_time, output&);
     std::optional<steady_time> next_deadline() const;
     no_status status() const;
@@ -69,7 +69,7 @@ struct without_address {
     using error = int;
     using output = complete::output;
     void start(steady_time, output&);
-    std::expected<void, error> receive(int, const message&, steady_time, output&);
+    coterie::expected<void, error> receive(int, const message&, steady_time, output&);
     void tick(steady_time, output&);
     std::optional<steady_time> next_deadline() const;
     no_status status() const;
@@ -93,10 +93,10 @@ struct receives_nothing : complete {
     void receive(int, const std::string&, steady_time, output&);
 };
 struct fails_otherwise : complete {
-    std::expected<void, std::string> receive(int, const std::string&, steady_time, output&);
+    coterie::expected<void, std::string> receive(int, const std::string&, steady_time, output&);
 };
 struct takes_messages_apart : complete {
-    std::expected<void, int> receive(int, std::string&, steady_time, output&);
+    coterie::expected<void, int> receive(int, std::string&, steady_time, output&);
 };
 struct deadline_changes_it : complete {
     std::optional<steady_time> next_deadline();
@@ -114,7 +114,7 @@ struct own_output : complete {
         void clear();
     };
     void start(steady_time, output&);
-    std::expected<void, int> receive(int, const std::string&, steady_time, output&);
+    coterie::expected<void, int> receive(int, const std::string&, steady_time, output&);
     void tick(steady_time, output&);
 };
 struct output_without_clear : complete {
@@ -123,7 +123,7 @@ struct output_without_clear : complete {
         std::vector<int> events;
     };
     void start(steady_time, output&);
-    std::expected<void, int> receive(int, const std::string&, steady_time, output&);
+    coterie::expected<void, int> receive(int, const std::string&, steady_time, output&);
     void tick(steady_time, output&);
 };
 
@@ -133,7 +133,7 @@ struct persisting : complete {
     using snapshot = std::string;
     using output = protocol_output<int, std::string, int, int, std::string>;
     void start(steady_time, output&);
-    std::expected<void, int> receive(int, const std::string&, steady_time, output&);
+    coterie::expected<void, int> receive(int, const std::string&, steady_time, output&);
     void tick(steady_time, output&);
     void restore(persist_token, const snapshot&);
     void replay(persist_token, const record&);
@@ -151,7 +151,7 @@ struct without_persisted : persisting {
 struct persists_without_records : persisting {
     using output = complete::output;
     void start(steady_time, output&);
-    std::expected<void, int> receive(int, const std::string&, steady_time, output&);
+    coterie::expected<void, int> receive(int, const std::string&, steady_time, output&);
     void tick(steady_time, output&);
     void persisted(persist_token, steady_time, output&);
 };

@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log.hpp>
@@ -42,18 +42,18 @@ public:
     void die_in(std::uint64_t calls) { left_ = calls; }
     [[nodiscard]] bool is_dead() const { return left_ == 0; }
 
-    using done = std::expected<void, file_errc>;
+    using done = coterie::expected<void, file_errc>;
     done take_directory(const std::string& d) {
         return live([&] { return files_->take_directory(d); });
     }
-    std::expected<std::vector<file_entry>, file_errc> list(const std::string& d) {
+    coterie::expected<std::vector<file_entry>, file_errc> list(const std::string& d) {
         return live([&] { return files_->list(d); });
     }
     done append(const std::string& path, std::span<const std::byte> data) {
         return live([&] { return files_->append(path, data); });
     }
-    std::expected<std::size_t, file_errc> read(const std::string& path, std::uint64_t offset,
-                                               std::span<std::byte> into) {
+    coterie::expected<std::size_t, file_errc> read(const std::string& path, std::uint64_t offset,
+                                                   std::span<std::byte> into) {
         return live([&] { return files_->read(path, offset, into); });
     }
     done truncate(const std::string& path, std::uint64_t size) {
@@ -77,9 +77,9 @@ public:
 private:
     template <class Call>
     auto live(Call call) -> decltype(call()) {
-        if (left_ == 0) return std::unexpected(file_errc::io_error);
+        if (left_ == 0) return coterie::unexpected(file_errc::io_error);
         auto answer = call();
-        if (--left_ == 0) return std::unexpected(file_errc::io_error);
+        if (--left_ == 0) return coterie::unexpected(file_errc::io_error);
         return answer;
     }
 

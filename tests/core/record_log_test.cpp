@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/core/record_log.hpp>
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <system_error>
@@ -319,7 +319,7 @@ TEST_CASE("a replay ends with an error when its visitor returns one") {
         CHECK(replay_failing_at(0).has_value());
         CHECK(last == 3);
     };
-    check(std::expected<void, int>(), std::expected<void, int>(std::unexpect, 1));
+    check(coterie::expected<void, int>(), coterie::expected<void, int>(coterie::unexpect, 1));
     check(std::error_code(), std::make_error_code(std::errc::io_error));
     check(std::errc(), std::errc::io_error);
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/text.hpp>
 
 #include <cstddef>
@@ -25,7 +26,7 @@ struct bounded {
 
 struct appendable {
     std::string_view text;
-    constexpr void append_to(std::string& out) const { out.append(text); }
+    COTERIE_DETAIL_CONSTEXPR void append_to(std::string& out) const { out.append(text); }
 };
 
 enum class described {
@@ -38,7 +39,7 @@ constexpr const char* describe(described x) noexcept {
 
 // Has two of the three: the text that needs no allocation is taken.
 struct both : bounded {
-    constexpr void append_to(std::string& out) const { out.append("appended"); }
+    COTERIE_DETAIL_CONSTEXPR void append_to(std::string& out) const { out.append("appended"); }
 };
 
 struct without_text {};

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <map>
 #include <optional>
@@ -58,7 +59,7 @@ std::string outcome(const decode_error& error) {
 }
 
 template <class T>
-std::string outcome(const std::expected<T, decode_error>& x) {
+std::string outcome(const coterie::expected<T, decode_error>& x) {
     return x.has_value() ? "ok" : outcome(x.error());
 }
 
@@ -183,7 +184,7 @@ struct decodes_to_optional {};
 template <>
 struct coterie::codec<wire_test::even> {
     static void encode(writer& w, const wire_test::even& x) { w.varint(x.value); }
-    static std::expected<wire_test::even, decode_error> decode(reader& r) {
+    static coterie::expected<wire_test::even, decode_error> decode(reader& r) {
         const auto value = r.value<std::uint32_t>();
         if (value % 2 != 0) return r.fail(decode_errc::invalid_value);
         return r.result(wire_test::even{value});
@@ -194,9 +195,9 @@ struct coterie::codec<wire_test::even> {
 template <>
 struct coterie::codec<wire_test::stubborn> {
     static void encode(writer& w, const wire_test::stubborn&) { w.boolean(true); }
-    static std::expected<wire_test::stubborn, decode_error> decode(reader& r) {
+    static coterie::expected<wire_test::stubborn, decode_error> decode(reader& r) {
         (void)r.boolean();
-        return std::unexpected(decode_error{decode_errc::unsupported_version, 1234});
+        return coterie::unexpected(decode_error{decode_errc::unsupported_version, 1234});
     }
 };
 
@@ -204,7 +205,7 @@ struct coterie::codec<wire_test::stubborn> {
 template <>
 struct coterie::codec<wire_test::forgetful> {
     static void encode(writer& w, const wire_test::forgetful& x) { w.varint(x.value); }
-    static std::expected<wire_test::forgetful, decode_error> decode(reader& r) {
+    static coterie::expected<wire_test::forgetful, decode_error> decode(reader& r) {
         return wire_test::forgetful{r.varint()};
     }
 };
@@ -213,7 +214,7 @@ struct coterie::codec<wire_test::forgetful> {
 template <>
 struct coterie::codec<wire_test::empty_handed> {
     static void encode(writer&, const wire_test::empty_handed&) {}
-    static std::expected<wire_test::empty_handed, decode_error> decode(reader&) {
+    static coterie::expected<wire_test::empty_handed, decode_error> decode(reader&) {
         return wire_test::empty_handed{};
     }
 };
@@ -222,7 +223,7 @@ struct coterie::codec<wire_test::empty_handed> {
 template <>
 struct coterie::codec<wire_test::pinned> {
     static void encode(writer& w, const wire_test::pinned& x) { w.fixed(x.value); }
-    static std::expected<wire_test::pinned, decode_error> decode(reader& r) {
+    static coterie::expected<wire_test::pinned, decode_error> decode(reader& r) {
         return r.result(wire_test::pinned(r.fixed<std::uint8_t>()));
     }
 };
@@ -493,6 +494,7 @@ TEST_CASE("a user's codec is the one in the header's comment") {
     check_corruption(point{std::numeric_limits<std::int64_t>::min(), 1 << 20});
 }
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 TEST_CASE("encoding and decoding work in constant expressions") {
     STATIC_REQUIRE(encode(std::uint32_t{300}) == from_hex("ac02"));
     STATIC_REQUIRE(decode<std::uint32_t>(from_hex("ac02")) == 300U);
@@ -512,6 +514,7 @@ TEST_CASE("encoding and decoding work in constant expressions") {
     }());
     STATIC_REQUIRE(decode<ulid>(encode(ulid::from_words(1, 2))) == ulid::from_words(1, 2));
 }
+#endif
 
 // --- one spelling for each value ---------------------------------------------------------------------
 
@@ -1010,7 +1013,8 @@ TEST_CASE("result gives the value, or the first error") {
     reader good(bytes);
     CHECK(good.result(std::string("kept")) == std::string("kept"));
     const int lvalue = 7;
-    STATIC_REQUIRE(std::is_same_v<decltype(good.result(lvalue)), std::expected<int, decode_error>>);
+    STATIC_REQUIRE(
+        std::is_same_v<decltype(good.result(lvalue)), coterie::expected<int, decode_error>>);
     CHECK(good.result(lvalue) == 7);
     (void)good.boolean();
     CHECK(outcome(good.result(std::string("lost"))) == "invalid_value@0");

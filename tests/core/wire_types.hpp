@@ -5,12 +5,12 @@
 
 #include <array>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::test {
@@ -43,7 +43,7 @@ struct coterie::codec<coterie::test::point> {
         w.svarint(p.x);
         w.svarint(p.y);
     }
-    static std::expected<test::point, decode_error> decode(reader& r) {
+    static coterie::expected<test::point, decode_error> decode(reader& r) {
         const test::point p{.x = r.svarint(), .y = r.svarint()};
         return r.result(p);
     }
@@ -55,7 +55,7 @@ struct coterie::codec<coterie::test::tree> {
         w.varint(x.number);
         encode_to(w, x.children);
     }
-    static std::expected<test::tree, decode_error> decode(reader& r) {
+    static coterie::expected<test::tree, decode_error> decode(reader& r) {
         test::tree x;
         x.number = r.value<std::uint32_t>();
         x.children = r.value<std::vector<test::tree>>();
@@ -69,7 +69,7 @@ struct coterie::codec<coterie::test::nested> {
         encode_to(w, x.entries);
         encode_to(w, x.flags);
     }
-    static std::expected<test::nested, decode_error> decode(reader& r) {
+    static coterie::expected<test::nested, decode_error> decode(reader& r) {
         test::nested x;
         x.entries = r.value<decltype(x.entries)>();
         x.flags = r.value<decltype(x.flags)>();

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <random>
 #include <set>
@@ -430,7 +430,7 @@ TEST_CASE("messages that make no sense are refused and counted, and change nothi
     const set before = n.state();
     crdt::anti_entropy_status expected = n.status();
     const auto refuses = [&](anti_entropy_errc cause, std::size_t from, const node::message& m) {
-        CHECK(n.receive(from, m, net.now, out) == std::unexpected(cause));
+        CHECK(n.receive(from, m, net.now, out) == coterie::unexpected(cause));
     };
     constexpr std::uint64_t most = ~std::uint64_t{0};
     refuses(anti_entropy_errc::unknown_peer, 5, {1, 1, std::nullopt});
@@ -487,10 +487,10 @@ TEST_CASE("an update that fails sends nothing") {
     net.tick_all();
     net.deliver_all();
     const auto failed =
-        net.nodes[0].update(net.now, [](set&) -> std::expected<set, crdt::crdt_errc> {
-            return std::unexpected(crdt::crdt_errc::dots_exhausted);
+        net.nodes[0].update(net.now, [](set&) -> coterie::expected<set, crdt::crdt_errc> {
+            return coterie::unexpected(crdt::crdt_errc::dots_exhausted);
         });
-    CHECK(failed == std::unexpected(crdt::crdt_errc::dots_exhausted));
+    CHECK(failed == coterie::unexpected(crdt::crdt_errc::dots_exhausted));
     CHECK_FALSE(net.nodes[0].next_deadline().has_value());
 }
 

@@ -6,12 +6,12 @@
 
 #include <concepts>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/extreme_register.hpp>
@@ -45,7 +45,7 @@ inline causality::hybrid_timestamp stamped(std::uint64_t x) {
 }
 
 template <class S>
-S delta_or_none(std::expected<S, crdt::crdt_errc> delta) {
+S delta_or_none(coterie::expected<S, crdt::crdt_errc> delta) {
     return delta.has_value() ? std::move(*delta) : S();
 }
 

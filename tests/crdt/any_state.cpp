@@ -4,12 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <span>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/envelope.hpp>
@@ -22,7 +22,7 @@ namespace coterie::test {
 class any_state::value {
 public:
     using pointer = std::unique_ptr<value>;
-    using result = std::expected<pointer, decode_error>;
+    using result = coterie::expected<pointer, decode_error>;
 
     value() = default;
     value(const value&) = delete;
@@ -85,8 +85,8 @@ public:
 
 private:
     static pointer made(State s) { return pointer(new value_of(std::move(s))); }
-    static result made(std::expected<State, decode_error> s) {
-        if (!s) return std::unexpected(s.error());
+    static result made(coterie::expected<State, decode_error> s) {
+        if (!s) return coterie::unexpected(s.error());
         return made(std::move(*s));
     }
     static const State& state_of(const value& v) { return static_cast<const value_of&>(v).state_; }
@@ -123,15 +123,15 @@ bool operator<=(const any_state& a, const any_state& b) { return a.value_->is_wi
 std::vector<std::byte> any_state::encode() const { return value_->encode(); }
 std::vector<std::byte> any_state::seal() const { return value_->seal(); }
 
-std::expected<any_state, decode_error> any_state::decode(std::span<const std::byte> bytes,
-                                                         const decode_limits& limits) const {
+coterie::expected<any_state, decode_error> any_state::decode(std::span<const std::byte> bytes,
+                                                             const decode_limits& limits) const {
     auto v = value_->decode(bytes, limits);
-    if (!v) return std::unexpected(v.error());
+    if (!v) return coterie::unexpected(v.error());
     return any_state(std::move(*v));
 }
-std::expected<any_state, decode_error> any_state::open(std::span<const std::byte> bytes) const {
+coterie::expected<any_state, decode_error> any_state::open(std::span<const std::byte> bytes) const {
     auto v = value_->open(bytes);
-    if (!v) return std::unexpected(v.error());
+    if (!v) return coterie::unexpected(v.error());
     return any_state(std::move(*v));
 }
 

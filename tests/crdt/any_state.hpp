@@ -5,11 +5,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <span>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::test {
@@ -41,9 +41,9 @@ public:
     [[nodiscard]] std::vector<std::byte> encode() const;
     [[nodiscard]] std::vector<std::byte> seal() const;
     /// A value of the same type, from bytes of encode or of seal.
-    [[nodiscard]] std::expected<any_state, decode_error> decode(
+    [[nodiscard]] coterie::expected<any_state, decode_error> decode(
         std::span<const std::byte> bytes, const decode_limits& limits = {}) const;
-    [[nodiscard]] std::expected<any_state, decode_error> open(
+    [[nodiscard]] coterie::expected<any_state, decode_error> open(
         std::span<const std::byte> bytes) const;
 
 private:

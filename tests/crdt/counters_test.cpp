@@ -68,7 +68,7 @@ TEMPLATE_TEST_CASE("a negative amount counts the other way, or is refused", "", 
     CHECK(peer == x);
     CHECK(peer.increment(b, TestType{5}).value().value() == 5);
 
-    const auto invalid = std::unexpected(crdt_errc::invalid_amount);
+    const auto invalid = coterie::unexpected(crdt_errc::invalid_amount);
     crdt::g_counter<> visits;
     CHECK(visits.increment(a, minus_three) == invalid);
     CHECK(visits == crdt::g_counter<>());
@@ -84,7 +84,7 @@ TEMPLATE_TEST_CASE("a negative amount counts the other way, or is refused", "", 
 
 TEST_CASE("an amount that would be truncated is refused") {
     using limits = std::numeric_limits<double>;
-    const auto invalid = std::unexpected(crdt_errc::invalid_amount);
+    const auto invalid = coterie::unexpected(crdt_errc::invalid_amount);
     crdt::g_counter<> g;
     crdt::pn_counter<> pn;
     crdt::bounded_counter<> seats;
@@ -142,20 +142,20 @@ TEST_CASE("an increment finds the exact room, however the counts came into a cou
     }
     CHECK(x == source);
     CHECK(x.increment(b, 5).has_value());
-    CHECK(x.increment(c) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(x.increment(c) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(x.value() == all);
 }
 
 TEST_CASE("counters do not wrap") {
     crdt::g_counter<> x;
     (void)x.increment(a, all - 1);
-    CHECK(x.increment(a, 2) == std::unexpected(crdt_errc::counter_overflow));
-    CHECK(x.increment(b, 2) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(x.increment(a, 2) == coterie::unexpected(crdt_errc::counter_overflow));
+    CHECK(x.increment(b, 2) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(x.value() == all - 1);
     CHECK(x.increment(b, 1).has_value());
     CHECK(x.value() == all);
     CHECK(x.increment(b, 0).has_value());
-    CHECK(x.increment(b, 1) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(x.increment(b, 1) == coterie::unexpected(crdt_errc::counter_overflow));
     // Replicas that did not know of each other may have counted further than the value can say.
     crdt::g_counter<> y;
     (void)y.increment(c, all);
@@ -167,10 +167,10 @@ TEST_CASE("counters do not wrap") {
     crdt::pn_counter<> z;
     (void)z.increment(a, all);
     CHECK(z.value() == std::numeric_limits<std::int64_t>::max());
-    CHECK(z.increment(a) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(z.increment(a) == coterie::unexpected(crdt_errc::counter_overflow));
     (void)z.decrement(a, all);
     CHECK(z.value() == 0);
-    CHECK(z.decrement(a) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(z.decrement(a) == coterie::unexpected(crdt_errc::counter_overflow));
     crdt::pn_counter<> below;
     (void)below.decrement(a, all);
     CHECK(below.value() == std::numeric_limits<std::int64_t>::min());
@@ -247,16 +247,16 @@ TEST_CASE("a bounded counter is never below zero, whoever takes from it and what
 TEST_CASE("quota is taken from its owner alone") {
     crdt::bounded_counter<> x;
     (void)x.increment(a, 5);
-    CHECK(x.decrement(b, 1) == std::unexpected(crdt_errc::not_enough_quota));
-    CHECK(x.transfer(a, b, 6) == std::unexpected(crdt_errc::not_enough_quota));
+    CHECK(x.decrement(b, 1) == coterie::unexpected(crdt_errc::not_enough_quota));
+    CHECK(x.transfer(a, b, 6) == coterie::unexpected(crdt_errc::not_enough_quota));
     CHECK(x.transfer(a, b, 2).has_value());
     CHECK(x.quota(a) == 3);
     CHECK(x.quota(b) == 2);
     CHECK(x.transfer(a, a, 3) == crdt::bounded_counter<>());
     CHECK(x.decrement(b, 2).has_value());
-    CHECK(x.decrement(b, 1) == std::unexpected(crdt_errc::not_enough_quota));
+    CHECK(x.decrement(b, 1) == coterie::unexpected(crdt_errc::not_enough_quota));
     CHECK(x.value() == 3);
-    CHECK(x.increment(a, all - 4) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(x.increment(a, all - 4) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(x.increment(a, all - 5).has_value());
 }
 
@@ -366,7 +366,7 @@ TEST_CASE("sums past the end of the type are not cut before they are subtracted"
     CHECK(seats.transfer(b, a, half).has_value());
     CHECK(seats.quota(a) == half);
     CHECK(seats.quota(b) == 0);
-    CHECK(seats.transfer(a, b, half) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(seats.transfer(a, b, half) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(seats.transfer(a, c, half).has_value());
 
     // Two replicas put in all they can, and one of them gets all of it: it takes as much as it can count.
@@ -379,7 +379,7 @@ TEST_CASE("sums past the end of the type are not cut before they are subtracted"
     CHECK(rich.quota(a) == all);
     CHECK(rich.decrement(a, all).has_value());
     CHECK(rich.quota(a) == all);
-    CHECK(rich.decrement(a, 1) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(rich.decrement(a, 1) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(rich.value() == all);
 }
 

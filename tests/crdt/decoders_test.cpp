@@ -54,7 +54,7 @@ struct subject {
     std::string type;
     bytes_type bytes;
     /// Decodes, and encodes what came out.
-    std::function<std::expected<bytes_type, decode_error>(std::span<const std::byte>)> again;
+    std::function<coterie::expected<bytes_type, decode_error>(std::span<const std::byte>)> again;
     /// Decodes within a limit of memory. Returns the error, if there is one.
     std::function<std::optional<decode_error>(std::span<const std::byte>, std::size_t)> within;
 };
@@ -63,9 +63,9 @@ template <class T>
 subject of(std::string type, const T& x) {
     return {
         std::move(type), encode(x),
-        [](std::span<const std::byte> bytes) -> std::expected<bytes_type, decode_error> {
+        [](std::span<const std::byte> bytes) -> coterie::expected<bytes_type, decode_error> {
             const auto back = decode<T>(bytes);
-            if (!back.has_value()) return std::unexpected(back.error());
+            if (!back.has_value()) return coterie::unexpected(back.error());
             return encode(*back);
         },
         [](std::span<const std::byte> bytes, std::size_t memory) -> std::optional<decode_error> {
@@ -77,18 +77,19 @@ subject of(std::string type, const T& x) {
 
 subject of(const test::named_state& type, const test::any_state& state) {
     const test::any_state empty = type.empty;
-    return {type.type, state.encode(),
-            [empty](std::span<const std::byte> bytes) -> std::expected<bytes_type, decode_error> {
-                const auto back = empty.decode(bytes);
-                if (!back.has_value()) return std::unexpected(back.error());
-                return back->encode();
-            },
-            [empty](std::span<const std::byte> bytes,
-                    std::size_t memory) -> std::optional<decode_error> {
-                const auto back = empty.decode(bytes, {.max_memory = memory});
-                if (!back.has_value()) return back.error();
-                return std::nullopt;
-            }};
+    return {
+        type.type, state.encode(),
+        [empty](std::span<const std::byte> bytes) -> coterie::expected<bytes_type, decode_error> {
+            const auto back = empty.decode(bytes);
+            if (!back.has_value()) return coterie::unexpected(back.error());
+            return back->encode();
+        },
+        [empty](std::span<const std::byte> bytes,
+                std::size_t memory) -> std::optional<decode_error> {
+            const auto back = empty.decode(bytes, {.max_memory = memory});
+            if (!back.has_value()) return back.error();
+            return std::nullopt;
+        }};
 }
 
 std::string text_of(std::uint64_t x) {

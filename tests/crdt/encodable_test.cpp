@@ -80,7 +80,7 @@ struct std::hash<stranger> {
 template <>
 struct coterie::codec<pinned> {
     static void encode(writer& w, const pinned& p) { w.fixed(p.x); }
-    static std::expected<pinned, decode_error> decode(reader& r) {
+    static coterie::expected<pinned, decode_error> decode(reader& r) {
         return r.result(pinned(r.fixed<std::uint8_t>()));
     }
 };

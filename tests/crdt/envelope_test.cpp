@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/envelope.hpp>
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <random>
 #include <span>
@@ -71,7 +71,7 @@ concept number_for_users = requires { crdt::user_wire_type<Number>; };
 template <crdt::wire_type Type>
 struct coterie::codec<checklist<Type>> {
     static void encode(writer& w, const checklist<Type>& x) { w.varint(x.done); }
-    static std::expected<checklist<Type>, decode_error> decode(reader& r) {
+    static coterie::expected<checklist<Type>, decode_error> decode(reader& r) {
         return r.result(checklist<Type>{r.varint()});
     }
 };

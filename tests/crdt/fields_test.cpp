@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/fields.hpp>
 
-#include <expected>
 #include <sstream>
 #include <string>
 
@@ -99,7 +99,7 @@ TEST_CASE("a struct of CRDTs does not open with its fields in another order") {
 TEST_CASE("anti-entropy finds a reused dot in a field") {
     crdt::anti_entropy<site, int> replica(1, {}, visited_by("ann"));
     CHECK(replica.merge(steady_time(), visited_by("bob")) ==
-          std::unexpected(crdt::crdt_errc::reused_dot));
+          coterie::unexpected(crdt::crdt_errc::reused_dot));
 }
 
 TEST_CASE("a map removes no struct whose fields number their updates") {

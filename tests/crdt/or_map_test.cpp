@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/or_map.hpp>
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <random>
 #include <set>
@@ -148,7 +149,7 @@ TEST_CASE("a counter that is read from a map does not wrap") {
     constexpr auto almost_all = ~std::uint64_t{0} - 1;
     REQUIRE(map.update(a, 1, [&](auto& c) { return c.decrement(a, almost_all); }).has_value());
     auto counter = map.find(1).value();
-    CHECK(counter.decrement(b, 2) == std::unexpected(crdt_errc::counter_overflow));
+    CHECK(counter.decrement(b, 2) == coterie::unexpected(crdt_errc::counter_overflow));
     CHECK(counter.decrement(b, 1).has_value());
 }
 
@@ -225,10 +226,10 @@ TEST_CASE("an update that fails changes nothing") {
     crdt::or_map<std::string, set> x;
     (void)x.update(a, "k", [](set& s) { return s.add(a, "ann"); });
     const auto before = x;
-    const auto failed = x.update(a, "k", [](set&) -> std::expected<set, crdt_errc> {
-        return std::unexpected(crdt_errc::dots_exhausted);
+    const auto failed = x.update(a, "k", [](set&) -> coterie::expected<set, crdt_errc> {
+        return coterie::unexpected(crdt_errc::dots_exhausted);
     });
-    CHECK(failed == std::unexpected(crdt_errc::dots_exhausted));
+    CHECK(failed == coterie::unexpected(crdt_errc::dots_exhausted));
     CHECK(x == before);
     const auto untouched = x.update(a, "new", [](set& s) { return s.remove(a, "nothing"); });
     REQUIRE(untouched.has_value());
@@ -272,7 +273,7 @@ TEST_CASE("an update fails if its function copies or encodes the map without the
         if (use == 2) (void)x.delta_since(before);
         return s.add(a, "bob");
     });
-    CHECK(result == std::unexpected(crdt_errc::update_in_progress));
+    CHECK(result == coterie::unexpected(crdt_errc::update_in_progress));
     CHECK(x == before);
 }
 
@@ -369,6 +370,7 @@ TEST_CASE("a nested map finds a dot that was used under two inner keys") {
     CHECK(first.find_reused_dot(with("l", "f", "x")).has_value());
 }
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 TEST_CASE("a value in static storage is ready before any code runs") {
     static constinit set words;
     static constinit crdt::pn_counter<> counter;
@@ -377,3 +379,4 @@ TEST_CASE("a value in static storage is ready before any code runs") {
     CHECK(counter.value() == 0);
     CHECK(map.empty());
 }
+#endif

@@ -302,7 +302,7 @@ TEST_CASE("dots run out with an error, and nothing changes") {
     (void)x.add(b, "x");
     x.remove_observed(all);
     const words before = x;
-    CHECK(x.add(a, "x") == std::unexpected(crdt_errc::dots_exhausted));
+    CHECK(x.add(a, "x") == coterie::unexpected(crdt_errc::dots_exhausted));
     CHECK(x == before);
     CHECK(x.add(b, "y").has_value());
 }

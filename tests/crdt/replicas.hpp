@@ -14,12 +14,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <random>
 #include <span>
 #include <string>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/lattice.hpp>
 

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <random>
 #include <set>
 #include <span>
@@ -15,6 +14,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/causality/stability_frontier.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/mv_register.hpp>
 #include <coterie/crdt/or_set.hpp>
@@ -48,10 +48,10 @@ TEST_CASE("markers of retired replicas") {
     retired a, b;
     CHECK(a.retire(1, 7).has_value());
     CHECK(a.retire(1, 7).has_value());
-    CHECK(a.retire(1, 8) == std::unexpected(causality_errc::retired_otherwise));
-    CHECK(a.retire(1, 6) == std::unexpected(causality_errc::retired_otherwise));
+    CHECK(a.retire(1, 8) == coterie::unexpected(causality_errc::retired_otherwise));
+    CHECK(a.retire(1, 6) == coterie::unexpected(causality_errc::retired_otherwise));
     CHECK(a.retire(2, causality::max_counter + 1) ==
-          std::unexpected(causality_errc::counter_exhausted));
+          coterie::unexpected(causality_errc::counter_exhausted));
     CHECK(a.last_of(1) == 7U);
     CHECK_FALSE(a.last_of(2).has_value());
     CHECK(b.retire(2, 1).has_value());

@@ -5,11 +5,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -21,6 +21,7 @@
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/type_signature.hpp>
@@ -48,8 +49,10 @@ enum class feet : std::uint8_t {
 
 template <class Enum>
 struct enum_codec {
-    static void encode(writer& w, Enum x) { w.varint(std::to_underlying(x)); }
-    static std::expected<Enum, decode_error> decode(reader& r) {
+    static void encode(writer& w, Enum x) {
+        w.varint(static_cast<std::underlying_type_t<Enum>>(x));
+    }
+    static coterie::expected<Enum, decode_error> decode(reader& r) {
         return r.result(Enum{r.value<std::uint8_t>()});
     }
 };

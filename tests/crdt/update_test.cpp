@@ -3,13 +3,13 @@
 // The functions that users pass to `update`, as they write them, and a restart from an old file.
 
 #include <cstddef>
-#include <expected>
 #include <optional>
 #include <string>
 #include <system_error>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_set.hpp>
@@ -175,14 +175,14 @@ TEST_CASE("the function of an update may read other keys, but may not change the
     const auto count = [](crdt::pn_counter<>& n) { return n.increment(here); };
     CHECK(c.update(here, "a", [&](auto&) {
         CHECK_FALSE(c.update(here, "b", count).has_value());
-    }) == std::unexpected(crdt_errc::update_in_progress));
+    }) == coterie::unexpected(crdt_errc::update_in_progress));
     CHECK((c.empty() && c.context().empty()));
 
     test::replica_pair<counts> net;
     auto& replica = net.nodes[0];
     CHECK(replica.update(net.now, [&](counts&) {
         return replica.update(net.now, [](counts&) {});
-    }) == std::unexpected(crdt_errc::update_in_progress));
+    }) == coterie::unexpected(crdt_errc::update_in_progress));
 }
 
 TEST_CASE("anti-entropy computes the delta of a user's own type, and restores it after a failure") {
@@ -196,7 +196,7 @@ TEST_CASE("anti-entropy computes the delta of a user's own type, and restores it
     CHECK(replica.update({}, [&](article& a) {
         change(a);
         return crdt_errc::not_enough_quota;
-    }) == std::unexpected(crdt_errc::not_enough_quota));
+    }) == coterie::unexpected(crdt_errc::not_enough_quota));
     CHECK(replica.state() == article());
 
     REQUIRE(replica.update({}, change).has_value());

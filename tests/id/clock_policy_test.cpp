@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/id/clock_policy.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <string>
 #include <vector>
@@ -28,15 +28,15 @@ struct attempts {
     std::vector<id_error> errors;
     std::size_t calls = 0;
 
-    std::expected<int, id_error> operator()() {
+    coterie::expected<int, id_error> operator()() {
         const std::size_t call = calls++;
-        if (call < errors.size()) return std::unexpected(errors[call]);
+        if (call < errors.size()) return coterie::unexpected(errors[call]);
         return 7;
     }
 };
 
-std::expected<int, id_error> wait_for(const clock_policy& policy, eventful_sleeper& sleeper,
-                                      attempts& attempt) {
+coterie::expected<int, id_error> wait_for(const clock_policy& policy, eventful_sleeper& sleeper,
+                                          attempts& attempt) {
     return id::detail::with_waiting(policy, sleeper, [&attempt] { return attempt(); });
 }
 
@@ -92,23 +92,23 @@ TEST_CASE("a wait lasts as long as the error said, and then it asks again") {
 TEST_CASE("all rounds together wait for max_wait at most") {
     eventful_sleeper sleeper([](nanoseconds) { return true; });
     attempts attempt{{exhausted_for(600ms), exhausted_for(400ms), exhausted_for(1us)}};
-    CHECK(wait_for({}, sleeper, attempt) == std::unexpected(exhausted_for(1us)));
+    CHECK(wait_for({}, sleeper, attempt) == coterie::unexpected(exhausted_for(1us)));
     CHECK(sleeper.slept() == std::vector<nanoseconds>{600ms, 400ms});
     CHECK(attempt.calls == 3);
 
     attempts too_long{{exhausted_for(1s + 1ns)}};
-    CHECK(wait_for({}, sleeper, too_long) == std::unexpected(exhausted_for(1s + 1ns)));
+    CHECK(wait_for({}, sleeper, too_long) == coterie::unexpected(exhausted_for(1s + 1ns)));
     CHECK(too_long.calls == 1);
 
     attempts never{{exhausted_for(0ns)}};
-    CHECK(wait_for({.max_wait = 0ns}, sleeper, never) == std::unexpected(exhausted_for(0ns)));
+    CHECK(wait_for({.max_wait = 0ns}, sleeper, never) == coterie::unexpected(exhausted_for(0ns)));
     CHECK(never.calls == 1);
 }
 
 TEST_CASE("a cancelled wait gives the error that it waited for") {
     eventful_sleeper sleeper([](nanoseconds) { return false; });
     attempts attempt{{exhausted_for(3ms)}};
-    CHECK(wait_for({}, sleeper, attempt) == std::unexpected(exhausted_for(3ms)));
+    CHECK(wait_for({}, sleeper, attempt) == coterie::unexpected(exhausted_for(3ms)));
     CHECK(attempt.calls == 1);
 }
 

@@ -8,7 +8,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <random>
 #include <span>
@@ -17,6 +16,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/clock_policy.hpp>
 
 #include "support/clocks.hpp"
@@ -61,8 +61,8 @@ class constant_entropy {
 public:
     explicit constant_entropy(std::byte value) : value_(value) {}
 
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
-        if (fails_) return std::unexpected(entropy_errc::not_ready);
+    coterie::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+        if (fails_) return coterie::unexpected(entropy_errc::not_ready);
         std::ranges::fill(out, value_);
         return {};
     }
@@ -80,7 +80,7 @@ class seeded_entropy {
 public:
     explicit seeded_entropy(std::uint64_t seed) : random_(seed) {}
 
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    coterie::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         for (auto& byte : out) byte = static_cast<std::byte>(random_());
         return {};
     }

@@ -16,7 +16,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <expected>
 #include <optional>
 #include <random>
 #include <set>
@@ -27,6 +26,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/entropy.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/clock_policy.hpp>
@@ -50,13 +50,13 @@ using manual_generator =
 
 /// A result as the model has it.
 template <class C>
-std::expected<modelled_id, id::id_error> parts_of(
-    const std::expected<typename C::id, id::id_error>& made) {
-    if (!made.has_value()) return std::unexpected(made.error());
+coterie::expected<modelled_id, id::id_error> parts_of(
+    const coterie::expected<typename C::id, id::id_error>& made) {
+    if (!made.has_value()) return coterie::unexpected(made.error());
     return C::parts(*made);
 }
 
-inline std::string said(const std::expected<modelled_id, id::id_error>& r) {
+inline std::string said(const coterie::expected<modelled_id, id::id_error>& r) {
     if (!r.has_value())
         return to_string(r.error()) + " (" + std::to_string(r.error().retry_after.count()) + " ns)";
     return std::to_string(r->key) + ":" +
@@ -148,7 +148,7 @@ class nearly_ones {
 public:
     explicit nearly_ones(std::uint64_t seed) : random_(seed) {}
 
-    std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+    coterie::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         for (auto& byte : out)
             byte = random_() % 8 == 0 ? static_cast<std::byte>(random_()) : std::byte{0xFF};
         return {};
@@ -278,7 +278,8 @@ void check_waiting() {
         const auto first = ids.next();
         REQUIRE(first.has_value());
         clock.step_back(500ms);
-        CHECK(ids.try_next() == std::unexpected(id::id_error{id::id_errc::clock_regressed, 500ms}));
+        CHECK(ids.try_next() ==
+              coterie::unexpected(id::id_error{id::id_errc::clock_regressed, 500ms}));
         const auto second = ids.next();
         REQUIRE(second.has_value());
         CHECK(sleeper.slept() == std::vector<nanoseconds>{500ms});
@@ -286,7 +287,8 @@ void check_waiting() {
         CHECK(C::parts(*first).key == C::parts(*second).key);
 
         clock.step_back(1s + 1ms);
-        CHECK(ids.next() == std::unexpected(id::id_error{id::id_errc::clock_regressed, 1s + 1ms}));
+        CHECK(ids.next() ==
+              coterie::unexpected(id::id_error{id::id_errc::clock_regressed, 1s + 1ms}));
         CHECK(sleeper.slept().size() == 1);
     }
     {
@@ -356,8 +358,8 @@ void check_failing_entropy() {
     eventful_sleeper sleeper([](nanoseconds) { return true; });
     manual_generator<C> ids(C::options({}), clock, entropy, sleeper);
     entropy.fail();
-    CHECK(ids.next() == std::unexpected(id::id_error{id::id_errc::no_entropy}));
-    CHECK(ids.try_next() == std::unexpected(id::id_error{id::id_errc::no_entropy}));
+    CHECK(ids.next() == coterie::unexpected(id::id_error{id::id_errc::no_entropy}));
+    CHECK(ids.try_next() == coterie::unexpected(id::id_error{id::id_errc::no_entropy}));
     entropy.fail(false);
     auto last = ids.next();
     REQUIRE(last.has_value());
@@ -374,7 +376,7 @@ void check_failing_entropy() {
         REQUIRE(more < 1000);
     }
     clock.advance(1ms);
-    CHECK(ids.next() == std::unexpected(id::id_error{id::id_errc::no_entropy}));
+    CHECK(ids.next() == coterie::unexpected(id::id_error{id::id_errc::no_entropy}));
     entropy.fail(false);
     const auto next = ids.next();
     REQUIRE(next.has_value());
@@ -437,7 +439,7 @@ void check_time_bounds() {
                     .headroom = false}),
         clock, entropy, sleeper);
     clock.set(at_ms(time_end - 1));
-    std::expected<typename C::id, id::id_error> made = ids.next();
+    coterie::expected<typename C::id, id::id_error> made = ids.next();
     for (int i = 0; i < 5000 && made.has_value() && C::shape.keys_per_ms == 1; ++i)
         made = ids.next();
     if (C::shape.keys_per_ms == 1) expect_error(made, id::id_errc::time_exhausted);
@@ -446,7 +448,7 @@ void check_time_bounds() {
         generator patient(C::options({.headroom = false}), clock, entropy, sleeper);
         auto next = patient.try_next();
         for (int i = 0; i < 5000 && next.has_value(); ++i) next = patient.try_next();
-        CHECK(next == std::unexpected(id::id_error{id::id_errc::time_exhausted}));
+        CHECK(next == coterie::unexpected(id::id_error{id::id_errc::time_exhausted}));
     }
 }
 
@@ -491,7 +493,8 @@ void check_no_memory() {
         ::getrlimit(RLIMIT_AS, &before);
         const rlimit none{0, before.rlim_max};
         ::setrlimit(RLIMIT_AS, &none);
-        const bool refuses = ids.next() == std::unexpected(id::id_error{id::id_errc::no_memory});
+        const bool refuses =
+            ids.next() == coterie::unexpected(id::id_error{id::id_errc::no_memory});
         ::setrlimit(RLIMIT_AS, &before);
         write_all(descriptor, refuses && ids.next().has_value() ? "y" : "n", 1);
     });
@@ -506,7 +509,7 @@ void check_reseed() {
     struct cloned_entropy {
         std::mt19937_64 random{5};
         std::uint64_t& machine;
-        std::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
+        coterie::expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
             for (auto& byte : out) byte = static_cast<std::byte>(random());
             return {};
         }

@@ -7,10 +7,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/monotonic_options.hpp>
 
@@ -39,11 +39,11 @@ public:
     monotonic_engine_model(tail_shape shape, const id::monotonic_options& options)
         : shape_(shape), options_(options) {}
 
-    std::expected<modelled_id, id::id_error> next(wall_time now, std::byte chance) {
+    coterie::expected<modelled_id, id::id_error> next(wall_time now, std::byte chance) {
         using id::id_errc;
         using std::chrono::nanoseconds;
         const auto fail = [](id_errc code, nanoseconds wait = {}) {
-            return std::unexpected(id::id_error{code, wait});
+            return coterie::unexpected(id::id_error{code, wait});
         };
         const auto& policy = options_.clock;
         const nanoseconds borrowed =

@@ -9,12 +9,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 
 namespace coterie::test::oracle {
 
@@ -40,12 +40,12 @@ constexpr char lower(char c) {
     return at == upper.npos ? c : "abcdefghijklmnopqrstuvwxyz"[at];
 }
 
-constexpr std::unexpected<parse_error> wrong(parse_errc code, std::size_t position) {
-    return std::unexpected(parse_error{code, position});
+constexpr coterie::unexpected<parse_error> wrong(parse_errc code, std::size_t position) {
+    return coterie::unexpected(parse_error{code, position});
 }
 
 /// A ULID, by the specification; `lenient` adds Crockford's I, L and O.
-constexpr std::expected<number<16>, parse_error> ulid(std::string_view text, bool lenient) {
+constexpr coterie::expected<number<16>, parse_error> ulid(std::string_view text, bool lenient) {
     constexpr std::string_view digits = "0123456789abcdefghjkmnpqrstvwxyz";
     if (text.size() < 26) return wrong(parse_errc::wrong_length, text.size());
     if (text.size() > 26) return wrong(parse_errc::wrong_length, 26);
@@ -66,8 +66,8 @@ constexpr std::expected<number<16>, parse_error> ulid(std::string_view text, boo
 }
 
 /// Holds `text` against `form`: there an x is a hexadecimal digit, everything else is itself in any case.
-constexpr std::expected<number<16>, parse_error> match(std::string_view text,
-                                                       std::string_view form) {
+constexpr coterie::expected<number<16>, parse_error> match(std::string_view text,
+                                                           std::string_view form) {
     constexpr std::string_view digits = "0123456789abcdef";
     number<16> n{};
     for (std::size_t i = 0; i < form.size(); ++i) {
@@ -86,7 +86,7 @@ constexpr std::expected<number<16>, parse_error> match(std::string_view text,
 inline constexpr std::string_view uuid_form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 /// A UUID in its canonical form, in any case.
-constexpr std::expected<number<16>, parse_error> uuid(std::string_view text) {
+constexpr coterie::expected<number<16>, parse_error> uuid(std::string_view text) {
     if (text.size() < 36) return wrong(parse_errc::wrong_length, text.size());
     if (text.size() > 36) return wrong(parse_errc::wrong_length, 36);
     return match(text, uuid_form);
@@ -121,15 +121,15 @@ constexpr std::optional<std::string_view> lenient_uuid_form_of(std::string_view 
 }
 
 /// A UUID in one of the lenient forms. A wrong length has no position of its own here.
-constexpr std::expected<number<16>, parse_error> uuid_lenient(std::string_view text) {
+constexpr coterie::expected<number<16>, parse_error> uuid_lenient(std::string_view text) {
     const auto form = lenient_uuid_form_of(text);
     if (!form.has_value()) return wrong(parse_errc::wrong_length, text.size());
     return match(text, *form);
 }
 
 /// A decimal number of which no bit outside `allowed` is set.
-constexpr std::expected<std::uint64_t, parse_error> decimal(std::string_view text,
-                                                            std::uint64_t allowed) {
+constexpr coterie::expected<std::uint64_t, parse_error> decimal(std::string_view text,
+                                                                std::uint64_t allowed) {
     if (text.empty()) return wrong(parse_errc::wrong_length, 0);
     if (text.size() > 20) return wrong(parse_errc::wrong_length, 20);
     const auto at = text.find_first_not_of("0123456789");

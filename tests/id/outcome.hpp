@@ -6,24 +6,25 @@
 #include <array>
 #include <concepts>
 #include <cstddef>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
 namespace coterie::test {
 
 /// The text of the value, or "error: " and that of the error.
 template <text_form T, text_form E>
-[[nodiscard]] std::string outcome(const std::expected<T, E>& result) {
+[[nodiscard]] std::string outcome(const coterie::expected<T, E>& result) {
     return result.has_value() ? to_string(*result) : "error: " + to_string(result.error());
 }
 
 /// As outcome, with the bytes that an oracle found made into an id of type T.
 template <class T, std::size_t N, text_form E>
-[[nodiscard]] std::string outcome_as(const std::expected<std::array<unsigned char, N>, E>& result) {
+[[nodiscard]] std::string outcome_as(
+    const coterie::expected<std::array<unsigned char, N>, E>& result) {
     if (!result.has_value()) return "error: " + to_string(result.error());
     std::array<std::byte, N> bytes{};
     for (std::size_t i = 0; i < N; ++i) bytes[i] = std::byte{(*result)[i]};

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/id/snowflake_generator.hpp>
 
 #include <sys/resource.h>
@@ -9,7 +10,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <map>
 #include <random>
@@ -78,7 +78,7 @@ std::uint64_t sequence_in(const id::snowflake<Layout>& x) {
     return 0;
 }
 
-std::string said(const std::expected<test::modelled_run, id_error>& r) {
+std::string said(const coterie::expected<test::modelled_run, id_error>& r) {
     if (!r.has_value()) {
         return to_string(r.error()) + " (" + std::to_string(r.error().retry_after.count()) + " ns)";
     }
@@ -103,7 +103,7 @@ void check_schedule(wall_time start, const std::vector<nanoseconds>& readings,
         for (int i = 0; i < per_reading; ++i) {
             const std::size_t size = sizes[turn++ % sizes.size()];
             const auto wanted = model.reserve(start + at, size);
-            std::expected<test::modelled_run, id_error> made;
+            coterie::expected<test::modelled_run, id_error> made;
             std::vector<id::snowflake<Layout>> fresh;
             if (size == 1) {
                 const auto next = ids.try_next();
@@ -111,7 +111,7 @@ void check_schedule(wall_time start, const std::vector<nanoseconds>& readings,
                     made = {unit_in(*next), sequence_in(*next), 1};
                     fresh.push_back(*next);
                 } else {
-                    made = std::unexpected(next.error());
+                    made = coterie::unexpected(next.error());
                 }
             } else {
                 auto block = ids.reserve(size);
@@ -121,7 +121,7 @@ void check_schedule(wall_time start, const std::vector<nanoseconds>& readings,
                     REQUIRE(fresh.size() == got);
                     made = {unit_in(fresh.front()), sequence_in(fresh.front()), got};
                 } else {
-                    made = std::unexpected(block.error());
+                    made = coterie::unexpected(block.error());
                 }
             }
             REQUIRE(said(made) == said(wanted));
@@ -278,7 +278,7 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
                                    sleeper);
         REQUIRE(drain(ids).second.code == id_errc::sequence_exhausted);
         // The unit is used up: it is the next one that has to come.
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::clock_regressed, 21ms}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::clock_regressed, 21ms}));
         CHECK(sleeper.slept().size() == 1);
     }
     {
@@ -294,13 +294,13 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
         const auto first = ids.next();
         REQUIRE(first.has_value());
         clock.step_back(500ms);
-        CHECK(ids.try_next() == std::unexpected(id_error{id_errc::clock_regressed, 500ms}));
+        CHECK(ids.try_next() == coterie::unexpected(id_error{id_errc::clock_regressed, 500ms}));
         const auto second = ids.next();
         REQUIRE(second.has_value());
         CHECK(second->value() == first->value() + 1);
         CHECK(sleeper.slept() == std::vector<nanoseconds>{500ms});
         clock.step_back(1s + 1ms);
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::clock_regressed, 1s + 1ms}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::clock_regressed, 1s + 1ms}));
         CHECK(sleeper.slept().size() == 1);
     }
     {
@@ -309,7 +309,7 @@ TEST_CASE("who waits for Snowflakes, and for how long") {
         eventful_sleeper sleeper(no_sleep);
         manual_generator<tiny> ids(static_lease(1), {}, clock, {}, sleeper);
         REQUIRE(drain(ids).second.code == id_errc::sequence_exhausted);
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
         CHECK(ids.reserve(3).error() == id_error{id_errc::sequence_exhausted, 1ms});
         CHECK(sleeper.slept() == std::vector<nanoseconds>{1ms, 1ms});
     }
@@ -349,7 +349,7 @@ TEST_CASE("many Snowflakes at once, over as many units as it takes") {
 
     manual_generator<tiny> strict(
         static_lease(1), {.clock = {.exhaustion = id::on_exhaustion::fail}}, clock, {}, sleeper);
-    CHECK(strict.next_n(some) == std::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
+    CHECK(strict.next_n(some) == coterie::unexpected(id_error{id_errc::sequence_exhausted, 1ms}));
 }
 
 TEMPLATE_TEST_CASE("ids of one worker grow exactly where the layout says so", "", tiny, no_sequence,
@@ -435,15 +435,16 @@ TEST_CASE("carried over, the sequence reaches every shard although each unit has
 TEST_CASE("a worker that the layout has no room for is an error of every call") {
     snowflake_generator<tiny> ids(static_lease(8));
     const id_error too_large{id_errc::node_too_large};
-    CHECK(ids.next() == std::unexpected(too_large));
-    CHECK(ids.try_next() == std::unexpected(too_large));
+    CHECK(ids.next() == coterie::unexpected(too_large));
+    CHECK(ids.try_next() == coterie::unexpected(too_large));
     CHECK(ids.reserve(3).error() == too_large);
     std::array<id::snowflake<tiny>, 2> some;
-    CHECK(ids.next_n(some) == std::unexpected(too_large));
+    CHECK(ids.next_n(some) == coterie::unexpected(too_large));
     // Until another is adopted.
-    CHECK(ids.adopt(static_lease(9)) == std::unexpected(too_large));
+    CHECK(ids.adopt(static_lease(9)) == coterie::unexpected(too_large));
     CHECK(ids.adopt(static_lease(7)).has_value());
-    CHECK(snowflake_generator<upside_down>(static_lease(1)).next() == std::unexpected(too_large));
+    CHECK(snowflake_generator<upside_down>(static_lease(1)).next() ==
+          coterie::unexpected(too_large));
 }
 
 // --- leases ----------------------------------------------------------------------------------------
@@ -459,17 +460,17 @@ TEST_CASE("ids end before the lease does, by the margin, whatever is left of the
     clock.set(some_day + 8s - 1ms);
     CHECK(ids.next().has_value());
     clock.set(some_day + 8s);
-    CHECK(ids.next() == std::unexpected(expired));
-    CHECK(ids.try_next() == std::unexpected(expired));
+    CHECK(ids.next() == coterie::unexpected(expired));
+    CHECK(ids.try_next() == coterie::unexpected(expired));
     clock.set(some_day + 20s);
-    CHECK(ids.next() == std::unexpected(expired));
+    CHECK(ids.next() == coterie::unexpected(expired));
     lease.renew(some_day + 30s);
     CHECK(ids.next().has_value());
     CHECK(ids.lease() == lease_until(some_day + 30s));
     // Over since ever, where the difference of the two times is one that no duration can say.
     lease.renew(wall_time::min());
     clock.advance(1ms);
-    CHECK(ids.next() == std::unexpected(expired));
+    CHECK(ids.next() == coterie::unexpected(expired));
     lease.renew(some_day + 30s);
     clock.advance(1ms);
     CHECK(ids.next().has_value());
@@ -477,7 +478,7 @@ TEST_CASE("ids end before the lease does, by the margin, whatever is left of the
     lease.renew(some_day);
     CHECK(ids.next().has_value());
     clock.advance(1ms);
-    CHECK(ids.next() == std::unexpected(expired));
+    CHECK(ids.next() == coterie::unexpected(expired));
     CHECK(sleeper.slept().empty());
 }
 
@@ -529,7 +530,7 @@ TEST_CASE("another lease under the generator ends its ids until it is adopted") 
         auto block = ids.reserve(10).value();
         now = other;
         clock.advance(1ms);
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::lease_expired}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::lease_expired}));
         CHECK(ids.adopt().has_value());
         const auto next = ids.next();
         REQUIRE(next.has_value());
@@ -553,7 +554,7 @@ TEST_CASE("a lease that nothing ends outlasts all times") {
     snowflake_generator<id::layouts::mastodon, millisecond_clock&, renewable_lease&, no_mark,
                         test::no_sleeper>
         late(ends, {}, clock);
-    CHECK(late.next() == std::unexpected(id_error{id_errc::lease_expired}));
+    CHECK(late.next() == coterie::unexpected(id_error{id_errc::lease_expired}));
 }
 
 // --- forks -----------------------------------------------------------------------------------------
@@ -568,24 +569,24 @@ TEST_CASE("a child makes no ids under its parent's lease, and makes them under i
         std::string report;
         const auto note = [&](bool is_so) { report += is_so ? 'y' : 'n'; };
         const id_error forked{id_errc::forked};
-        note(ids.next() == std::unexpected(forked));
-        note(ids.try_next() == std::unexpected(forked));
+        note(ids.next() == coterie::unexpected(forked));
+        note(ids.try_next() == coterie::unexpected(forked));
         note(ids.reserve(5).error() == forked);
         note(block.empty() && !block.next().has_value());
         // Its parent's lease is not its own, by whatever name.
-        note(ids.adopt() == std::unexpected(forked));
-        note(ids.adopt(static_lease(1)) == std::unexpected(forked));
-        note(ids.next() == std::unexpected(forked));
+        note(ids.adopt() == coterie::unexpected(forked));
+        note(ids.adopt(static_lease(1)) == coterie::unexpected(forked));
+        note(ids.next() == coterie::unexpected(forked));
         note(ids.adopt(static_lease(1 << 12)) ==
-             std::unexpected(id_error{id_errc::node_too_large}));
-        note(ids.next() == std::unexpected(id_error{id_errc::node_too_large}));
+             coterie::unexpected(id_error{id_errc::node_too_large}));
+        note(ids.next() == coterie::unexpected(id_error{id_errc::node_too_large}));
         note(ids.adopt(static_lease(2)).has_value());
         note(ids.next().value().node() == 2);
         note(block.empty());
         // And the child of the child.
         const auto grandchild = in_child([&](int deeper) {
-            const bool refuses = ids.next() == std::unexpected(forked) &&
-                                 ids.adopt(static_lease(2)) == std::unexpected(forked);
+            const bool refuses = ids.next() == coterie::unexpected(forked) &&
+                                 ids.adopt(static_lease(2)) == coterie::unexpected(forked);
             write_all(deeper, refuses ? "y" : "n", 1);
         });
         note(grandchild.output == "y");
@@ -627,7 +628,7 @@ TEST_CASE("where there is no page to wipe there are no ids") {
         const rlimit none{0, 0};
         ::setrlimit(RLIMIT_AS, &none);
         snowflake_generator<tiny> ids(static_lease(1));
-        const bool refuses = ids.next() == std::unexpected(id_error{id_errc::no_memory});
+        const bool refuses = ids.next() == coterie::unexpected(id_error{id_errc::no_memory});
         const rlimit enough{RLIM_INFINITY, RLIM_INFINITY};
         ::setrlimit(RLIMIT_AS, &enough);
         write_all(descriptor, refuses ? "y" : "n", 1);
@@ -727,7 +728,7 @@ TEST_CASE("after a restart ids begin at the mark, as the policy allows") {
         CHECK(first->timestamp() == some_ms + 800ms);
         CHECK(sleeper.slept().empty());
         CHECK(begin({.tolerance = 800ms - 1ns}) ==
-              std::unexpected(id_error{id_errc::clock_regressed, 1ns}));
+              coterie::unexpected(id_error{id_errc::clock_regressed, 1ns}));
     }
     SECTION("waited for") {
         const auto first = begin({.regression = id::on_regression::wait});
@@ -737,7 +738,7 @@ TEST_CASE("after a restart ids begin at the mark, as the policy allows") {
     }
     SECTION("refused") {
         CHECK(begin({.regression = id::on_regression::fail}) ==
-              std::unexpected(id_error{id_errc::clock_regressed, 800ms}));
+              coterie::unexpected(id_error{id_errc::clock_regressed, 800ms}));
     }
     SECTION("behind the clock it changes nothing") {
         REQUIRE(mark.store(some_ms - 1ms).has_value());
@@ -761,13 +762,13 @@ struct eventful_mark {
     bool store_fails = false;
     std::function<void()> during = [] {};
 
-    std::expected<id::sys_milliseconds, mark_errc> load() const {
-        if (load_fails) return std::unexpected(mark_errc::load_failed);
+    coterie::expected<id::sys_milliseconds, mark_errc> load() const {
+        if (load_fails) return coterie::unexpected(mark_errc::load_failed);
         return id::sys_milliseconds::min();
     }
-    std::expected<void, mark_errc> store(id::sys_milliseconds) const {
+    coterie::expected<void, mark_errc> store(id::sys_milliseconds) const {
         during();
-        if (store_fails) return std::unexpected(mark_errc::store_failed);
+        if (store_fails) return coterie::unexpected(mark_errc::store_failed);
         return {};
     }
 };
@@ -782,13 +783,13 @@ TEST_CASE("a mark that fails: no ids beyond it, all ids before it") {
     const id_error failed{id_errc::mark_failed};
     mark.load_fails = true;
     generator ids(static_lease(1), {.mark_ahead = 10ms}, clock, mark);
-    CHECK(ids.next() == std::unexpected(failed));
+    CHECK(ids.next() == coterie::unexpected(failed));
     mark.load_fails = false;
-    CHECK(ids.next() == std::unexpected(failed));  // it was not asked again
+    CHECK(ids.next() == coterie::unexpected(failed));  // it was not asked again
     CHECK(ids.adopt(static_lease(1)).has_value());
 
     mark.store_fails = true;
-    CHECK(ids.next() == std::unexpected(failed));
+    CHECK(ids.next() == coterie::unexpected(failed));
     mark.store_fails = false;
     CHECK(ids.next().has_value());
     mark.store_fails = true;
@@ -819,8 +820,8 @@ TEST_CASE("while a thread writes the mark the others go on, or hear that it is b
     // Called in the middle of the first store: nothing is covered yet.
     mark.during = [&] {
         ++calls;
-        CHECK(ids.try_next() == std::unexpected(id_error{id_errc::mark_busy, 1ms}));
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::mark_busy, 1ms}));
+        CHECK(ids.try_next() == coterie::unexpected(id_error{id_errc::mark_busy, 1ms}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::mark_busy, 1ms}));
         CHECK(sleeper.slept() == std::vector<nanoseconds>{1ms});
     };
     REQUIRE(ids.next().has_value());
@@ -850,8 +851,8 @@ TEST_CASE("a new lease comes with its own mark") {
     // It is the new mark that is written from then on.
     struct borrowed_mark {
         memory_mark* mark;
-        std::expected<id::sys_milliseconds, mark_errc> load() const { return mark->load(); }
-        std::expected<void, mark_errc> store(id::sys_milliseconds t) const {
+        coterie::expected<id::sys_milliseconds, mark_errc> load() const { return mark->load(); }
+        coterie::expected<void, mark_errc> store(id::sys_milliseconds t) const {
             return mark->store(t);
         }
     };
@@ -868,8 +869,8 @@ TEST_CASE("a new lease comes with its own mark") {
     // A mark that lies beyond the layout's time is the end of it.
     REQUIRE(of_worker_2.store(some_ms + 64ms).has_value());
     CHECK(ids.adopt(static_lease(3), of_worker_2) ==
-          std::unexpected(id_error{id_errc::time_exhausted}));
-    CHECK(ids.next() == std::unexpected(id_error{id_errc::time_exhausted}));
+          coterie::unexpected(id_error{id_errc::time_exhausted}));
+    CHECK(ids.next() == coterie::unexpected(id_error{id_errc::time_exhausted}));
 }
 
 TEST_CASE("marks at the ends of time") {
@@ -909,7 +910,7 @@ TEST_CASE("clocks at the ends of time") {
           id::layouts::discord::epoch + std::chrono::milliseconds((std::int64_t{1} << 52) + 5),
           id::layouts::discord::epoch + std::chrono::milliseconds(std::int64_t{1} << 42)}) {
         clock.set(t);
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::time_exhausted}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::time_exhausted}));
     }
     clock.set(id::layouts::discord::epoch);
     CHECK(ids.next().has_value());
@@ -987,7 +988,7 @@ TEST_CASE("Snowflakes on a coarse clock are a tick ahead of the truth at most") 
         CHECK(coarse.precise_reads() == before + 1);
         coarse.be_late(0ns);
         truth.step_back(20ms);
-        CHECK(ids.next() == std::unexpected(id_error{id_errc::clock_regressed, 20ms}));
+        CHECK(ids.next() == coterie::unexpected(id_error{id_errc::clock_regressed, 20ms}));
     }
 }
 
@@ -1046,10 +1047,10 @@ TEST_CASE("threads share a mark, which one of them writes at a time", "[concurre
         std::atomic<int> inside = 0;
         std::atomic<int> most = 0;
         std::atomic<std::int64_t> stored = 0;
-        std::expected<id::sys_milliseconds, mark_errc> load() {
+        coterie::expected<id::sys_milliseconds, mark_errc> load() {
             return id::sys_milliseconds::min();
         }
-        std::expected<void, mark_errc> store(id::sys_milliseconds t) {
+        coterie::expected<void, mark_errc> store(id::sys_milliseconds t) {
             most = std::max(most.load(), ++inside);
             std::this_thread::sleep_for(500us);
             stored = t.time_since_epoch().count();

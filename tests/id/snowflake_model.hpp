@@ -8,9 +8,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/snowflake.hpp>
 #include <coterie/id/snowflake_generator.hpp>
@@ -30,11 +30,11 @@ class snowflake_model {
 public:
     explicit snowflake_model(const id::snowflake_options& options) : options_(options) {}
 
-    std::expected<modelled_run, id::id_error> reserve(wall_time now, std::uint64_t n) {
+    coterie::expected<modelled_run, id::id_error> reserve(wall_time now, std::uint64_t n) {
         using id::id_errc;
         using std::chrono::nanoseconds;
         const auto fail = [](id_errc code, nanoseconds wait = {}) {
-            return std::unexpected(id::id_error{code, wait});
+            return coterie::unexpected(id::id_error{code, wait});
         };
         const auto& policy = options_.clock;
         const nanoseconds borrowed =
@@ -76,12 +76,12 @@ private:
         return Layout::epoch + typename Layout::unit(unit);
     }
 
-    std::expected<modelled_run, id::id_error> begin(std::int64_t unit, std::uint64_t n) {
-        if (unit > last_unit) return std::unexpected(id::id_error{id::id_errc::time_exhausted});
+    coterie::expected<modelled_run, id::id_error> begin(std::int64_t unit, std::uint64_t n) {
+        if (unit > last_unit) return coterie::unexpected(id::id_error{id::id_errc::time_exhausted});
         std::uint64_t start = 0;
         if (options_.start == id::sequence_start::carry_over) start = next_ == slots ? 0 : next_;
         if (unit == last_unit && start >= slots - 1) {
-            return std::unexpected(id::id_error{id::id_errc::time_exhausted});
+            return coterie::unexpected(id::id_error{id::id_errc::time_exhausted});
         }
         has_begun_ = true;
         last_unit_ = unit;

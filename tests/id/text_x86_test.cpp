@@ -2,12 +2,12 @@
 
 // The vector paths of id text beside the portable one, at each level that this processor has.
 
+#include <coterie/core/expected.hpp>
 #include <coterie/id/detail/text_x86.hpp>
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <random>
 #include <span>
 #include <string>
@@ -30,7 +30,7 @@ using coterie::parse_error;
 using detail::bits128;
 using detail::text_level;
 
-using decoded = std::expected<bits128, parse_error>;
+using decoded = coterie::expected<bits128, parse_error>;
 
 /// The three ways through the text of one type: by the portable code, by a level, and as users call it.
 template <class Id, class Text>
@@ -40,7 +40,7 @@ struct text_of : Text {
     static void to_chars(bits128 bits, out to) { Id::from_words(bits.high, bits.low).to_chars(to); }
     static decoded parse(std::string_view text) {
         const auto id = Id::parse(text);
-        if (!id.has_value()) return std::unexpected(id.error());
+        if (!id.has_value()) return coterie::unexpected(id.error());
         return bits128{id->high(), id->low()};
     }
 };

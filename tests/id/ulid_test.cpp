@@ -400,7 +400,7 @@ TEST_CASE("ulid: the successor carries through every bit of the random part") {
         const ulid id = ulid::from_words(0x0123'4567'89AB'0000 | high, low);
         INFO("ones " << ones);
         if (ones == 80) {
-            CHECK(id.successor() == std::unexpected(id_errc::no_successor));
+            CHECK(id.successor() == coterie::unexpected(id_errc::no_successor));
         } else if (ones >= 64) {
             CHECK(id.successor() ==
                   ulid::from_words(0x0123'4567'89AB'0000 | std::uint64_t{1} << (ones - 64), 0));
@@ -409,9 +409,9 @@ TEST_CASE("ulid: the successor carries through every bit of the random part") {
                   ulid::from_words(0x0123'4567'89AB'0000, std::uint64_t{1} << ones));
         }
     }
-    CHECK(ulid::from_words(all, all).successor() == std::unexpected(id_errc::no_successor));
+    CHECK(ulid::from_words(all, all).successor() == coterie::unexpected(id_errc::no_successor));
     CHECK(ulid::from_words(all, all - 1).successor() == ulid::from_words(all, all));
-    CHECK(ulid::from_words(0xFFFF, all).successor() == std::unexpected(id_errc::no_successor));
+    CHECK(ulid::from_words(0xFFFF, all).successor() == coterie::unexpected(id_errc::no_successor));
 }
 
 // --- hash ------------------------------------------------------------------------------------------

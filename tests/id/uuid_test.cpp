@@ -526,7 +526,7 @@ TEST_CASE(
         CHECK(id.variant() == wanted);
         CHECK(id.version() == 7);
         CHECK(id.timestamp().has_value() == (wanted == uuid_variant::rfc9562));
-        CHECK((id.successor() == std::unexpected(id_errc::not_time_ordered)) ==
+        CHECK((id.successor() == coterie::unexpected(id_errc::not_time_ordered)) ==
               (wanted != uuid_variant::rfc9562));
 
         bytes = uuid::parse(v7_text)->bytes();

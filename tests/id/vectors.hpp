@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
-#include <expected>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -25,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
@@ -125,7 +125,7 @@ struct unknown {
 }
 
 [[nodiscard]] inline std::string number_or_error(
-    const std::expected<std::uint64_t, id::id_errc>& result) {
+    const coterie::expected<std::uint64_t, id::id_errc>& result) {
     return result.has_value() ? std::to_string(*result) : "error: " + to_string(result.error());
 }
 
@@ -257,16 +257,16 @@ struct known_layout {
     sys_milliseconds epoch;
     unsigned total_bits;
     std::span<const id::layout_field> fields;
-    std::expected<flake_parts, parse_error> (*read)(std::string_view text);
-    std::expected<std::uint64_t, id::id_errc> (*make)(sys_milliseconds t, std::uint64_t node,
-                                                      std::uint64_t sequence);
+    coterie::expected<flake_parts, parse_error> (*read)(std::string_view text);
+    coterie::expected<std::uint64_t, id::id_errc> (*make)(sys_milliseconds t, std::uint64_t node,
+                                                          std::uint64_t sequence);
 };
 
 template <class Layout>
-std::expected<flake_parts, parse_error> read_flake(std::string_view text) {
+coterie::expected<flake_parts, parse_error> read_flake(std::string_view text) {
     using flake = id::snowflake<Layout>;
     const auto x = flake::parse(text);
-    if (!x.has_value()) return std::unexpected(x.error());
+    if (!x.has_value()) return coterie::unexpected(x.error());
     flake_parts parts{
         .value = x->value(), .text = x->to_string(), .time = x->timestamp(), .fields = {}};
     if constexpr (flake::node_bits > 0) parts.node = x->node();
@@ -281,10 +281,10 @@ std::expected<flake_parts, parse_error> read_flake(std::string_view text) {
 }
 
 template <class Layout>
-std::expected<std::uint64_t, id::id_errc> make_flake(sys_milliseconds t, std::uint64_t node,
-                                                     std::uint64_t sequence) {
+coterie::expected<std::uint64_t, id::id_errc> make_flake(sys_milliseconds t, std::uint64_t node,
+                                                         std::uint64_t sequence) {
     const auto x = id::snowflake<Layout>::compose(t, node, sequence);
-    if (!x.has_value()) return std::unexpected(x.error());
+    if (!x.has_value()) return coterie::unexpected(x.error());
     return x->value();
 }
 
@@ -341,7 +341,7 @@ inline void check_layout(row& r) {
     const auto end = layout.epoch + std::chrono::milliseconds((std::int64_t{1} << timestamp_bits) *
                                                               layout.unit_ms);
     if (r.has("exhausts")) r.same("exhausts", time_text(end), time_text(r.iso("exhausts")));
-    if (layout.make(end, 0, 0) != std::unexpected(id::id_errc::time_exhausted)) {
+    if (layout.make(end, 0, 0) != coterie::unexpected(id::id_errc::time_exhausted)) {
         r.fail("an id can be made at " + time_text(end) + ", where the time field is exhausted");
     }
     if (!layout.make(end - std::chrono::milliseconds(1), 0, 0).has_value()) {
@@ -350,7 +350,7 @@ inline void check_layout(row& r) {
     if (layout.make(layout.epoch, 0, 0) != std::uint64_t{0})
         r.fail("the first id of the epoch is not 0");
     if (layout.make(layout.epoch - std::chrono::milliseconds(1), 0, 0) !=
-        std::unexpected(id::id_errc::before_epoch)) {
+        coterie::unexpected(id::id_errc::before_epoch)) {
         r.fail("an id can be made before the epoch");
     }
 }
@@ -502,7 +502,7 @@ inline void check_ulid_reject(row& r) {
 inline void check_ulid_lenient(row& r) {
     const std::string text = r.text("text");
     const auto check = [&r](const std::string& key,
-                            const std::expected<id::ulid, parse_error>& got) {
+                            const coterie::expected<id::ulid, parse_error>& got) {
         const std::string wanted = r.text(key);
         if (wanted == "reject") {
             if (got.has_value()) r.fail(key + ": is taken, as " + got->to_string());

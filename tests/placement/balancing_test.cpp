@@ -97,10 +97,10 @@ TEST_CASE("rendezvous shares keys by weight and moves none between nodes that st
 TEST_CASE("no copy moves between nodes that stay, where they draw") {
     rng random(test::seed());
     for (int i = 0; i < 200; ++i) {
-        auto nodes = numbered(uniform_between(random, 2uz, 15uz));
+        auto nodes = numbered(uniform_between(random, std::size_t{2}, std::size_t{15}));
         for (node& n : nodes) {
-            n.zone = std::to_string(uniform_below(random, 4uz));
-            n.rack = std::to_string(uniform_below(random, 3uz));
+            n.zone = std::to_string(uniform_below(random, std::size_t{4}));
+            n.rack = std::to_string(uniform_below(random, std::size_t{3}));
             n.weight = 1e-3 + uniform_real(random);
         }
         const auto all = rendezvous::make(nodes).value();

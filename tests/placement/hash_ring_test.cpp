@@ -116,9 +116,10 @@ std::string colliding_with(const std::string& name) {
 TEST_CASE("a key has the nodes that a plain walk over the points finds") {
     rng random(test::seed());
     for (int i = 0; i < 60; ++i) {
-        const std::size_t count = uniform_between(random, 1uz, 14uz);
-        const auto nodes = random_nodes(random, count, uniform_between(random, 1uz, 5uz),
-                                        uniform_between(random, 1uz, 4uz));
+        const std::size_t count = uniform_between(random, std::size_t{1}, std::size_t{14});
+        const auto nodes =
+            random_nodes(random, count, uniform_between(random, std::size_t{1}, std::size_t{5}),
+                         uniform_between(random, std::size_t{1}, std::size_t{4}));
         const auto ring =
             hash_ring::make(nodes, {.copies = uniform_between(random, 1U, 16U), .points = 8})
                 .value();
@@ -160,9 +161,10 @@ TEST_CASE("where points of two nodes meet, the lesser name comes first") {
 TEST_CASE("copies are the beginning of the preference list, whatever the zones and racks are") {
     rng random(test::seed());
     for (int i = 0; i < 300; ++i) {
-        const std::size_t count = uniform_between(random, 1uz, 20uz);
-        const std::size_t zones = uniform_between(random, 1uz, 6uz);
-        const auto nodes = random_nodes(random, count, zones, uniform_between(random, 1uz, 4uz));
+        const std::size_t count = uniform_between(random, std::size_t{1}, std::size_t{20});
+        const std::size_t zones = uniform_between(random, std::size_t{1}, std::size_t{6});
+        const auto nodes = random_nodes(random, count, zones,
+                                        uniform_between(random, std::size_t{1}, std::size_t{4}));
         const std::uint32_t copies = uniform_between(random, 1U, 7U);
         const auto ring = hash_ring::make(nodes, {.copies = copies, .points = 20}).value();
         for (int k = 0; k < 50; ++k) {
@@ -182,7 +184,8 @@ TEST_CASE("a key goes to a node that comes, or stays; when one leaves, only its 
           "[slow]") {
     rng random(test::seed());
     for (int i = 0; i < 30; ++i) {
-        auto nodes = random_nodes(random, uniform_between(random, 2uz, 30uz), 1, 1);
+        auto nodes =
+            random_nodes(random, uniform_between(random, std::size_t{2}, std::size_t{30}), 1, 1);
         for (node& n : nodes) n.rack = "";
         const auto with = hash_ring::make(nodes).value();
         const std::string gone = nodes.back().name;

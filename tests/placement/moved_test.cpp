@@ -39,7 +39,7 @@ std::vector<node> some_of(rng& random, std::size_t count) {
 TEST_CASE("what moves is what new holders lack, and who had it gives it") {
     rng random(test::seed());
     for (int i = 0; i < 200; ++i) {
-        const std::size_t count = uniform_between(random, 1uz, 12uz);
+        const std::size_t count = uniform_between(random, std::size_t{1}, std::size_t{12});
         const ring_options options{.copies = uniform_between(random, 1U, 4U), .points = 10};
         const auto from = hash_ring::make(some_of(random, count), options).value();
         const auto to = hash_ring::make(some_of(random, count), options).value();
@@ -70,12 +70,12 @@ TEST_CASE("what moves is what new holders lack, and who had it gives it") {
 TEST_CASE("no copy moves between nodes that stay, whatever the zones, racks and weights are") {
     rng random(test::seed());
     for (int i = 0; i < 300; ++i) {
-        const std::size_t zones = uniform_between(random, 1uz, 4uz);
-        const std::size_t racks = uniform_between(random, 1uz, 3uz);
+        const std::size_t zones = uniform_between(random, std::size_t{1}, std::size_t{4});
+        const std::size_t racks = uniform_between(random, std::size_t{1}, std::size_t{3});
         // Between `less` and `more`, some nodes come and others get more weight.
         std::vector<node> less, more;
         std::set<std::string> changed;
-        for (std::size_t n = uniform_between(random, 2uz, 12uz); n > 0; --n) {
+        for (std::size_t n = uniform_between(random, std::size_t{2}, std::size_t{12}); n > 0; --n) {
             const node next{.name = "n" + std::to_string(n),
                             .weight = bernoulli(random, 0.3) ? 0.01 + uniform_real(random) : 1,
                             .zone = std::to_string(uniform_below(random, zones)),

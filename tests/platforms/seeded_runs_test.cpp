@@ -5,13 +5,13 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <tuple>
 
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/id/uuid.hpp>
@@ -46,7 +46,7 @@ struct counter {
 template <>
 struct coterie::codec<counter> {
     static void encode(writer& w, const counter& c) { w.svarint(c.count); }
-    static std::expected<counter, decode_error> decode(reader& r) {
+    static coterie::expected<counter, decode_error> decode(reader& r) {
         return r.result(counter{r.svarint()});
     }
 };

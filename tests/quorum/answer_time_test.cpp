@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/quorum/answer_time.hpp>
 
 #include <algorithm>
@@ -22,9 +23,11 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::array three{constant_delay{1ms}, constant_delay{5ms}, constant_delay{9ms}};
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 static_assert(answer_time(2, std::span(three), .5) == 5ms);
 static_assert(answered_by(2, std::span(three), delay(4.9)) == 0);
 static_assert(answered_by(2, std::span(three), 5ms) == 1);
+#endif
 
 /// The r-th smallest of one sample of each node, for every choice of samples, in ascending order.
 std::vector<delay> all_outcomes(unsigned r, const std::vector<empirical>& nodes) {

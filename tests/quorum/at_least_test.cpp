@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/quorum/at_least.hpp>
 
 #include <cstddef>
@@ -14,10 +15,12 @@
 using coterie::quorum::node_set;
 using coterie::quorum::probability_of_at_least;
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 static_assert(probability_of_at_least(0, 0, 0.5) == 1);
 static_assert(probability_of_at_least(1, 0, 0.5) == 0);
 static_assert(probability_of_at_least(2, 2, 0.5) == 0.25);
 static_assert(probability_of_at_least(1, 2, 0.5) == 0.75);
+#endif
 
 namespace {
 

@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr mixture disk{
+constexpr mixture<pareto, exponential> disk{
     .weight = .38, .first = pareto{delay(1.05), 1.51}, .second = exponential{.183}};
 
 constexpr double drawn_by_the_compiler() {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/builders.hpp>
 #include <coterie/quorum/expression.hpp>
@@ -37,7 +38,8 @@ TEST_CASE("operators mean one of and all of") {
     CHECK(rows.find("x") == 4);
 }
 
-#ifndef __clang__  // which cannot make constants of the strings of libstdc++ 12
+// clang cannot make constants of the strings of libstdc++ 12.
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS && !defined(__clang__)
 TEST_CASE("an expression is a constant where it is asked for in one") {
     static_assert((expression("a") * expression("b")).is_quorum(node_set(3)));
     static_assert(!(expression("a") * expression("b")).is_quorum(node_set(1)));

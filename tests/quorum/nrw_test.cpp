@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/quorum/nrw.hpp>
 
 #include <algorithm>
@@ -34,7 +35,9 @@ static_assert(claimed_strong.miss_probability() > .0999 &&
               claimed_strong.miss_probability() < .1001);
 static_assert(describe(claimed_strong.diagnose().begin()->kind) ==
               std::string_view("reads can miss writes"));
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 static_assert(nrw{3, 2, 2}.availability(.9) > .9719);
+#endif
 
 /// The length of a text, for the compiler: std::string is not constant with every library.
 struct length {

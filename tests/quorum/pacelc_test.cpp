@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/quorum/pacelc.hpp>
 
 #include <algorithm>
@@ -33,8 +34,10 @@ constexpr std::array<unsigned, 3> one_each{1, 1, 1};
 constexpr std::array<unsigned, 2> two_zones{3, 2};
 constexpr delay within = 250us, across = 40ms;
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 static_assert(
     pacelc::of(nrw{5, 3, 3}, *network::uniform(two_zones, within, across))->is_consistent());
+#endif
 
 network net_of(std::span<const unsigned> replicas) {
     return network::uniform(replicas, within, across).value();

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/quorum/pbs.hpp>
 
 #include <algorithm>
@@ -42,10 +43,12 @@ constexpr fit disk{.38, {delay(1.05), 1.51}, {.183}};
 constexpr fitted on_ssd{ssd, ssd, ssd, ssd};
 constexpr fitted on_disk{disk, ssd, ssd, ssd};
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
 constexpr double run_by_the_compiler() {
     return simulate({2, 1, 1}, on_disk, 20, coterie::rng(1)).consistency(0ms).value;
 }
 static_assert(run_by_the_compiler() > 0);
+#endif
 
 constexpr std::size_t trials = 150'000;
 

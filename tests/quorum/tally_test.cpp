@@ -129,8 +129,8 @@ TEST_CASE("the word of strangers and repeated words count nothing") {
 
 TEST_CASE("a joint quorum needs both majorities") {
     const node_set old_members(0b00111), new_members(0b11100);
-    tally votes(both_of{majority_of(old_members), majority_of(new_members)},
-                old_members | new_members);
+    const both_of joint{majority_of(old_members), majority_of(new_members)};
+    tally votes(joint, old_members | new_members);
     CHECK(votes.answered(0) == verdict::possible);
     CHECK(votes.answered(1) == verdict::possible);
     CHECK(votes.answered(2) == verdict::possible);

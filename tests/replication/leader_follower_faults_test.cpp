@@ -4,12 +4,12 @@
 
 #include <chrono>
 #include <cstddef>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/versioned_codec.hpp>
@@ -95,7 +95,7 @@ TEST_CASE("a leader is told of another cluster number, also before it sends vers
     replication::leader_follower other({.name = append.to, .cluster = 8, .members = c.members()});
     replication::leader_follower::output out;
     CHECK(other.receive("a", append.what, {}, out) ==
-          std::unexpected(leader_follower_errc::other_cluster));
+          coterie::unexpected(leader_follower_errc::other_cluster));
     REQUIRE(out.messages.size() == 1);
     std::swap(append.from, append.to);
     append.what = out.messages[0].message;
@@ -264,7 +264,7 @@ TEST_CASE("commands, batches and parts of a state stay within the limits of the 
     REQUIRE(c.lead("a", 1).has_value());
     c.run(seconds(1));
     CHECK(c.append("a", std::string(1'000, 'x')) ==
-          std::unexpected(leader_follower_errc::too_large));
+          coterie::unexpected(leader_follower_errc::too_large));
     c.call("a", [](auto& n, steady_time now, auto& out) {
         for (const std::size_t size : {300U, 750U, 100U, 100U, 750U})
             CHECK(n.append(std::vector<std::byte>(size), now, out).has_value());
@@ -300,7 +300,7 @@ TEST_CASE("a cluster that restarts with a lower max_log_bytes asks for snapshots
     });
     REQUIRE(c.lead("a", 2).has_value());
     c.run(seconds(3));
-    CHECK(c.append("a", "y") == std::unexpected(leader_follower_errc::busy));
+    CHECK(c.append("a", "y") == coterie::unexpected(leader_follower_errc::busy));
     write(c, "a", {"y"});
     CHECK(c.state("b").size() == 21);
 }

@@ -3,12 +3,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/replication/leader_follower.hpp>

@@ -12,7 +12,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <map>
 #include <optional>
@@ -23,6 +22,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
@@ -54,7 +54,7 @@ class memory_map_disk {
 public:
     using store = replication::memory_store<std::string, Value>;
     using backup = store;
-    using result = std::expected<void, replication::store_errc>;
+    using result = coterie::expected<void, replication::store_errc>;
 
     /// Opens the store, unless damage keeps it from that. Returns: whether it is open.
     bool open() {
@@ -170,7 +170,7 @@ public:
     /// Syncs of this node end only when `finish_sync` is called.
     void hold_syncs(const std::string& name, bool held = true) { machines_.at(name).holds = held; }
     void finish_sync(const std::string& name,
-                     std::expected<void, replication::store_errc> result = {}) {
+                     coterie::expected<void, replication::store_errc> result = {}) {
         machine& m = machines_.at(name);
         if (!m.is_syncing || !m.node.has_value()) return;
         m.is_syncing = false;
@@ -265,7 +265,7 @@ public:
     }
     /// The answer to a request, if it has ended.
     [[nodiscard]] std::optional<answer> answer_to(
-        const std::expected<std::uint64_t, replication::not_sent>& id) const {
+        const coterie::expected<std::uint64_t, replication::not_sent>& id) const {
         if (!id.has_value()) return std::nullopt;
         const auto at = answers_.find(*id);
         return at == answers_.end() ? std::nullopt : std::optional(at->second);
@@ -279,7 +279,7 @@ public:
                 const replication::read_options& options = {}) {
         return wait_for(begin_read(node_name, key, options));
     }
-    answer wait_for(const std::expected<std::uint64_t, replication::not_sent>& id) {
+    answer wait_for(const coterie::expected<std::uint64_t, replication::not_sent>& id) {
         if (!id.has_value()) FAIL("not sent: " << describe(id.error()));
         this->settle();
         if (!answers_.contains(*id)) this->run(std::chrono::seconds(1));
@@ -325,9 +325,10 @@ private:
             return m->disk.keys().drop_damaged();
         }
         template <class Visit>
-        std::expected<void, replication::store_errc> scan(std::uint64_t first, std::uint64_t last,
-                                                          const std::string* after,
-                                                          Visit&& visit) const {
+        coterie::expected<void, replication::store_errc> scan(std::uint64_t first,
+                                                              std::uint64_t last,
+                                                              const std::string* after,
+                                                              Visit&& visit) const {
             bool has_failed = false;
             const auto scanned = m->disk.keys().scan(
                 first, last, after, [&](auto token, const auto& key, const auto& value) {
@@ -335,7 +336,7 @@ private:
                     has_failed = key == m->unreadable;
                     return !has_failed && visit(token, key, value);
                 });
-            if (has_failed) return std::unexpected(replication::store_errc::failed);
+            if (has_failed) return coterie::unexpected(replication::store_errc::failed);
             return scanned;
         }
     };
@@ -361,7 +362,7 @@ private:
             replication::store_result<std::string, Value> result;
             watched_store watched{&m};
             if (const auto failure = m.fails ? m.fails(*o) : std::nullopt)
-                result.outcome = std::unexpected(*failure);
+                result.outcome = coterie::unexpected(*failure);
             else
                 replication::carry_out(watched, *o, secret, result);
             call(name, [&](map& n, steady_time now, output& more) { n.done(result, now, more); });

@@ -12,7 +12,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <initializer_list>
 #include <optional>
 #include <set>
@@ -26,6 +25,7 @@
 #include <coterie/check/linearizable.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
@@ -411,7 +411,7 @@ private:
             s_.hold_syncs(n.name);
         } else if (fault == "full disk") {
             s_.hold_syncs(n.name);
-            s_.finish_sync(n.name, std::unexpected(replication::store_errc::no_space));
+            s_.finish_sync(n.name, coterie::unexpected(replication::store_errc::no_space));
         } else if (fault == "skew") {
             s_.shift_clock(n.name, milliseconds(one_of({0, 30, 400, 2000})));
         } else if (fault == "clock step") {

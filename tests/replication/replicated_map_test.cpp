@@ -186,7 +186,7 @@ struct add {
 template <>
 struct coterie::codec<add> {
     static void encode(writer& w, const add& x) { w.string(x.what); }
-    static std::expected<add, decode_error> decode(reader& r) {
+    static coterie::expected<add, decode_error> decode(reader& r) {
         return r.result(add{std::string(r.string())});
     }
 };

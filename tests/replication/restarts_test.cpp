@@ -6,12 +6,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/range_reconciler.hpp>
 #include <coterie/replication/replicated_map.hpp>
@@ -222,7 +222,7 @@ TEST_CASE("the status of a replica says what is so", "[replicated_map]") {
         three_nodes s;
         s.hold_syncs("a");
         s.write("a", "k", "v", {.dw = 2});
-        s.finish_sync("a", std::unexpected(store_errc::no_space));
+        s.finish_sync("a", coterie::unexpected(store_errc::no_space));
         CHECK(s["a"].status().copies.no_space == 1);
         CHECK(s["a"].status().copies.store_failures == 0);
     }

@@ -5,10 +5,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/coordinator.hpp>
@@ -44,7 +44,7 @@ struct narrow_store : map_cluster<Value> {
 TEST_CASE("a key or a value above the message limit is refused at the call", "[replicated_map]") {
     narrow_store<text> s;
     const std::string large(limit, 'x');
-    const auto too_large = std::unexpected(not_sent::too_large);
+    const auto too_large = coterie::unexpected(not_sent::too_large);
     CHECK(s.begin_write("a", "k", large) == too_large);
     CHECK(s.begin_write("a", "k", large, {.is_atomic = true}) == too_large);
     CHECK(s.begin_write("a", large, "v") == too_large);
@@ -58,7 +58,7 @@ TEST_CASE("a key or a value above the message limit is refused at the call", "[r
 TEST_CASE("a value does not grow above the message limit", "[replicated_map]") {
     narrow_store<texts> s;
     const std::string x(limit / 2, 'x'), y(limit / 2, 'y');
-    CHECK(s.begin_write("a", "k", {.value = x + y}) == std::unexpected(not_sent::too_large));
+    CHECK(s.begin_write("a", "k", {.value = x + y}) == coterie::unexpected(not_sent::too_large));
     SECTION("by an update") {
         CHECK(s.write("a", "k", {.value = x}).result == outcome::ok);
         CHECK(s.write("b", "k", {.value = y}).result == outcome::refused);
@@ -119,7 +119,7 @@ TEST_CASE("what its codec does not read back is refused at the call", "[replicat
     using numbers = coordinator<even_number, last_writer_wins<even_number>>;
     numbers c({.name = "a"}, ring_of({"a"}));
     numbers::output out;
-    const auto unreadable = std::unexpected(not_sent::unreadable);
+    const auto unreadable = coterie::unexpected(not_sent::unreadable);
     const even_number odd{1}, even{2};
     CHECK(c.write(even, odd, {}, {}, out) == unreadable);
     CHECK(c.write(odd, even, {}, {}, out) == unreadable);

@@ -9,7 +9,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,6 +18,7 @@
 
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/replication/store_operation.hpp>
 
@@ -34,7 +34,7 @@ template <class Value>
 class modelled_store {
     using real = adapt::sqlite_store<std::string, Value>;
     using stored = replication::stored<Value>;
-    using result = std::expected<void, replication::store_errc>;
+    using result = coterie::expected<void, replication::store_errc>;
 
 public:
     /// Returns: whether the file opens. It must then be as at some commit since the last successful sync.
@@ -61,8 +61,8 @@ public:
     /// The next `open` finds another file.
     void forget() { possible_.clear(); }
 
-    std::expected<bool, replication::store_errc> get(std::uint64_t token, const std::string& key,
-                                                     stored& into) {
+    coterie::expected<bool, replication::store_errc> get(std::uint64_t token,
+                                                         const std::string& key, stored& into) {
         const auto found = file().get(token, key, into);
         const auto known = now_.keys.find({token, key});
         if (found.has_value() &&
@@ -131,7 +131,7 @@ class sqlite_map_disk {
 public:
     using store = modelled_store<Value>;
     using backup = sqlite_disk::image;
-    using result = std::expected<void, replication::store_errc>;
+    using result = coterie::expected<void, replication::store_errc>;
 
     /// A delay is the swarm's own "slow sync", because the store has no threads.
     static constexpr std::array faults{"failed write", "torn write", "failed sync", "no space",

@@ -3,11 +3,11 @@
 // The stores that need nothing but the library. Those on databases are in tests/adapt.
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log.hpp>
@@ -30,12 +30,12 @@ namespace {
 struct rotten_store : replication::memory_store<std::string, text_value> {
     using store_errc = replication::store_errc;
 
-    static std::expected<bool, store_errc> get(std::uint64_t, const std::string&,
-                                               replication::stored<text_value>&) {
-        return std::unexpected(store_errc::failed);
+    static coterie::expected<bool, store_errc> get(std::uint64_t, const std::string&,
+                                                   replication::stored<text_value>&) {
+        return coterie::unexpected(store_errc::failed);
     }
-    std::expected<void, store_errc> set_mark(std::uint64_t n) {
-        if (is_full) return std::unexpected(store_errc::no_space);
+    coterie::expected<void, store_errc> set_mark(std::uint64_t n) {
+        if (is_full) return coterie::unexpected(store_errc::no_space);
         return memory_store::set_mark(n);
     }
     std::vector<std::uint64_t> drop_damaged() { return std::exchange(damaged, {}); }

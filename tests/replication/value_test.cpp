@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/g_counter.hpp>
@@ -100,7 +100,7 @@ struct coterie::codec<visit> {
         w.varint(static_cast<std::uint64_t>(v.what));
         w.varint(v.n);
     }
-    static std::expected<visit, decode_error> decode(reader& r) {
+    static coterie::expected<visit, decode_error> decode(reader& r) {
         visit v;
         v.what = static_cast<act>(r.varint() % 4);
         v.n = r.varint();
@@ -116,7 +116,7 @@ struct coterie::codec<visits> {
         encode_to(w, v.changed_);
         encode_to(w, v.count_);
     }
-    static std::expected<visits, decode_error> decode(reader& r) {
+    static coterie::expected<visits, decode_error> decode(reader& r) {
         visits v;
         v.since_ = r.value<hybrid_timestamp>();
         v.end_ = r.value<hybrid_timestamp>();

@@ -44,7 +44,8 @@ static_assert(sizeof(exponential_backoff<>::state_type) == 8);
 static_assert(sizeof(exponential_backoff<>) == 24 && sizeof(decorrelated_jitter::state_type) == 8);
 
 constexpr nanoseconds in_a_constant() {
-    constexpr exponential_backoff backoff{.base = 100ms, .cap = 20s, .jitter = no_jitter{}};
+    constexpr exponential_backoff<no_jitter> backoff{
+        .base = 100ms, .cap = 20s, .jitter = no_jitter{}};
     rng random(1);
     auto state = backoff.state_after(3);
     return backoff.next(state, random);
@@ -74,9 +75,11 @@ std::vector<nanoseconds> delays(const Backoff& backoff, std::size_t count, Rando
 template <class Check>
 void for_each_jitter(nanoseconds base, nanoseconds cap, Check check) {
     check(exponential_backoff{.base = base, .cap = cap});
-    check(exponential_backoff{.base = base, .cap = cap, .jitter = equal_jitter{}});
-    check(exponential_backoff{.base = base, .cap = cap, .jitter = proportional_jitter{}});
-    check(exponential_backoff{.base = base, .cap = cap, .jitter = proportional_jitter{1.0}});
+    check(exponential_backoff<equal_jitter>{.base = base, .cap = cap, .jitter = equal_jitter{}});
+    check(exponential_backoff<proportional_jitter>{
+        .base = base, .cap = cap, .jitter = proportional_jitter{}});
+    check(exponential_backoff<proportional_jitter>{
+        .base = base, .cap = cap, .jitter = proportional_jitter{1.0}});
     check(linear_backoff{.base = base, .step = base, .cap = cap});
     check(decorrelated_jitter{.base = base, .cap = cap});
 }
@@ -85,23 +88,23 @@ void for_each_jitter(nanoseconds base, nanoseconds cap, Check check) {
 
 TEST_CASE("ceilings grow as they say") {
     rng random(1);
-    CHECK(delays(exponential_backoff{.base = 1s, .cap = 20s, .jitter = no_jitter{}}, 7, random) ==
-          std::vector<nanoseconds>{1s, 2s, 4s, 8s, 16s, 20s, 20s});
-    CHECK(delays(exponential_backoff{1s, 10s, 1.6, no_jitter{}}, 6, random) ==
+    CHECK(delays(exponential_backoff<no_jitter>{.base = 1s, .cap = 20s, .jitter = no_jitter{}}, 7,
+                 random) == std::vector<nanoseconds>{1s, 2s, 4s, 8s, 16s, 20s, 20s});
+    CHECK(delays(exponential_backoff<no_jitter>{1s, 10s, 1.6, no_jitter{}}, 6, random) ==
           std::vector<nanoseconds>{1s, 1600ms, 2560ms, 4096ms, 6553600us, 10s});
-    CHECK(delays(exponential_backoff{10ns, 1s, 1.16, no_jitter{}}, 3, random) ==
+    CHECK(delays(exponential_backoff<no_jitter>{10ns, 1s, 1.16, no_jitter{}}, 3, random) ==
           std::vector<nanoseconds>{10ns, 12ns, 13ns});  // 11.6 and 13.456, to the nearest
-    CHECK(delays(exponential_backoff{1s, 10s, 1.0, no_jitter{}}, 3, random) ==
+    CHECK(delays(exponential_backoff<no_jitter>{1s, 10s, 1.0, no_jitter{}}, 3, random) ==
           std::vector<nanoseconds>{1s, 1s, 1s});
-    CHECK(delays(linear_backoff{1s, 500ms, 2s, no_jitter{}}, 5, random) ==
+    CHECK(delays(linear_backoff<no_jitter>{1s, 500ms, 2s, no_jitter{}}, 5, random) ==
           std::vector<nanoseconds>{1s, 1500ms, 2s, 2s, 2s});
-    CHECK(delays(linear_backoff{0s, 500ms, 2s, no_jitter{}}, 3, random) ==
+    CHECK(delays(linear_backoff<no_jitter>{0s, 500ms, 2s, no_jitter{}}, 3, random) ==
           std::vector<nanoseconds>{0s, 500ms, 1s});
     CHECK(delays(constant_backoff{.delay = 3s}, 3, random) == std::vector<nanoseconds>{3s, 3s, 3s});
 }
 
 TEST_CASE("a multiplier that is no whole number grows from the smallest base on") {
-    exponential_backoff backoff{1ns, 1s, 1.25, no_jitter{}};
+    exponential_backoff<no_jitter> backoff{1ns, 1s, 1.25, no_jitter{}};
     rng random(1);
     const auto all = delays(backoff, 200, random);
     CHECK(std::is_sorted(all.begin(), all.end()));
@@ -114,13 +117,16 @@ TEST_CASE("each jitter draws from its range, and from both ends of it") {
                           delays(backoff, 3, highest_bits{}).back()};
     };
     CHECK(range(exponential_backoff{.base = 1s, .cap = 20s}) == std::array<nanoseconds, 2>{0s, 4s});
-    CHECK(range(exponential_backoff{.base = 1s, .cap = 20s, .jitter = equal_jitter{}}) ==
+    CHECK(range(exponential_backoff<equal_jitter>{
+              .base = 1s, .cap = 20s, .jitter = equal_jitter{}}) ==
           std::array<nanoseconds, 2>{2s, 4s});
-    CHECK(range(exponential_backoff{.base = 1s, .cap = 20s, .jitter = proportional_jitter{}}) ==
+    CHECK(range(exponential_backoff<proportional_jitter>{
+              .base = 1s, .cap = 20s, .jitter = proportional_jitter{}}) ==
           std::array<nanoseconds, 2>{3200ms, 4800ms});
-    CHECK(range(exponential_backoff{.base = 1s, .cap = 4s, .jitter = proportional_jitter{0.25}}) ==
+    CHECK(range(exponential_backoff<proportional_jitter>{
+              .base = 1s, .cap = 4s, .jitter = proportional_jitter{0.25}}) ==
           std::array<nanoseconds, 2>{2400ms, 4s});
-    CHECK(range(constant_backoff{1s, proportional_jitter{}}) ==
+    CHECK(range(constant_backoff<proportional_jitter>{1s, proportional_jitter{}}) ==
           std::array<nanoseconds, 2>{800ms, 1200ms});
     CHECK(range(decorrelated_jitter{1s, 1000s}) == std::array<nanoseconds, 2>{1s, 27s});
     CHECK(range(decorrelated_jitter{1s, 20s}) == std::array<nanoseconds, 2>{1s, 20s});
@@ -141,11 +147,12 @@ TEST_CASE("the mean of a jitter is that of a uniform draw") {
     };
     // Six standard errors of a uniform draw over [0, 2]: 6 * 2 / sqrt(12 * 100,000) = 0.011.
     CHECK(std::abs(mean(exponential_backoff{.base = 2s, .cap = 9s}) - 1) < 0.011);
-    CHECK(std::abs(mean(exponential_backoff{.base = 2s, .cap = 9s, .jitter = equal_jitter{}}) -
+    CHECK(std::abs(mean(exponential_backoff<equal_jitter>{
+                       .base = 2s, .cap = 9s, .jitter = equal_jitter{}}) -
                    1.5) < 0.0055);
-    CHECK(std::abs(
-              mean(exponential_backoff{.base = 2s, .cap = 9s, .jitter = proportional_jitter{0.5}}) -
-              2) < 0.011);
+    CHECK(std::abs(mean(exponential_backoff<proportional_jitter>{
+                       .base = 2s, .cap = 9s, .jitter = proportional_jitter{0.5}}) -
+                   2) < 0.011);
     CHECK(std::abs(mean(decorrelated_jitter{1s, 9s}) - 2) < 0.011);
 }
 
@@ -170,7 +177,7 @@ TEST_CASE("ceilings never fall") {
                                                                    longest.count() - base.count()));
         const double multiplier = 1 + 3 * uniform_real(random);
         const auto ceilings =
-            delays(exponential_backoff{base, cap, multiplier, no_jitter{}}, 100, random);
+            delays(exponential_backoff<no_jitter>{base, cap, multiplier, no_jitter{}}, 100, random);
         CHECK(std::is_sorted(ceilings.begin(), ceilings.end()));
         CHECK(ceilings.front() == base);
         CHECK(ceilings.back() <= cap);
@@ -183,22 +190,23 @@ TEST_CASE("attempts in billions are as good as the first") {
          {std::uint32_t{63}, std::uint32_t{64}, std::uint32_t{65}, std::uint32_t{1} << 31,
           std::numeric_limits<std::uint32_t>::max()}) {
         for (const double multiplier : {1.0, 1.5, 2.0, 1e18}) {
-            const exponential_backoff backoff{1ns, longest, multiplier, no_jitter{}};
+            const exponential_backoff<no_jitter> backoff{1ns, longest, multiplier, no_jitter{}};
             auto state = backoff.state_after(attempt);
             const nanoseconds expected = multiplier == 1.0 ? 1ns : longest;
             if (multiplier != 1.5 || attempt > 1000) CHECK(backoff.next(state, random) == expected);
         }
-        const linear_backoff backoff{1ns, longest, longest, no_jitter{}};
+        const linear_backoff<no_jitter> backoff{1ns, longest, longest, no_jitter{}};
         auto state = backoff.state_after(attempt);
         CHECK(backoff.next(state, random) == longest);
         CHECK(backoff.next(state, random) == longest);
     }
     // a constant that leaves no room for its jitter
-    const constant_backoff constant{longest, proportional_jitter{1.0}};
+    const constant_backoff<proportional_jitter> constant{longest, proportional_jitter{1.0}};
     const auto drawn = delays(constant, 100, random);
     CHECK(*std::min_element(drawn.begin(), drawn.end()) >= 0ns);
     // and to get there one by one is to stay there
-    const exponential_backoff backoff{.base = 1ns, .cap = longest, .jitter = no_jitter{}};
+    const exponential_backoff<no_jitter> backoff{
+        .base = 1ns, .cap = longest, .jitter = no_jitter{}};
     const auto all = delays(backoff, 5000, random);
     CHECK(all[62] == nanoseconds(std::int64_t{1} << 62));
     CHECK(std::all_of(all.begin() + 63, all.end(), [](nanoseconds d) { return d == longest; }));
@@ -207,7 +215,7 @@ TEST_CASE("attempts in billions are as good as the first") {
 TEST_CASE("the state after some delays is the one that they lead to") {
     rng random(test::seed(), "state_after");
     for (const double multiplier : {1.0, 1.3, 1.6, 2.0, 10.0}) {
-        const exponential_backoff backoff{1ms, 1h, multiplier, no_jitter{}};
+        const exponential_backoff<no_jitter> backoff{1ms, 1h, multiplier, no_jitter{}};
         decltype(backoff)::state_type walked;
         for (std::uint32_t n = 0; n < 40; ++n) {
             auto jumped = backoff.state_after(n);
@@ -215,7 +223,7 @@ TEST_CASE("the state after some delays is the one that they lead to") {
             (void)backoff.next(walked, random);
         }
     }
-    const linear_backoff linear{1ms, 2ms, 1h, no_jitter{}};
+    const linear_backoff<no_jitter> linear{1ms, 2ms, 1h, no_jitter{}};
     linear_backoff<no_jitter>::state_type walked;
     for (std::uint32_t n = 0; n < 40; ++n) {
         CHECK(linear.state_after(n) == walked);
@@ -243,7 +251,7 @@ TEST_CASE("clients do not pile up, at the cap or anywhere", "[slow]") {
     }
     // what is avoided: the published form of decorrelated jitter, and what it would be without any
     CHECK(largest_pile(decorrelated_jitter{5us, 1ms, clamp_order::after_draw}, 40) > 0.25);
-    CHECK(largest_pile(exponential_backoff{5us, 1ms, 2, no_jitter{}}, 12) == 1.0);
+    CHECK(largest_pile(exponential_backoff<no_jitter>{5us, 1ms, 2, no_jitter{}}, 12) == 1.0);
 }
 
 TEST_CASE("a copy of the state goes on alike, and draws its own random numbers") {

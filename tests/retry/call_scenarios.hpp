@@ -8,11 +8,11 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
@@ -69,18 +69,18 @@ struct listed_error {
 struct not_found_error {};
 struct unlisted_error {};
 
-using response = std::expected<int, retry::error_class>;
+using response = coterie::expected<int, retry::error_class>;
 
 /// Returns the result of an attempt as a value.
 inline response respond(fate f) {
     switch (f) {
         case fate::success: return 1;
-        case fate::unavailable: return std::unexpected(retry::error_class::transient);
-        case fate::too_many_requests: return std::unexpected(retry::error_class::throttled);
-        case fate::timeout: return std::unexpected(retry::error_class::ambiguous);
-        case fate::not_found: return std::unexpected(retry::error_class::permanent);
+        case fate::unavailable: return coterie::unexpected(retry::error_class::transient);
+        case fate::too_many_requests: return coterie::unexpected(retry::error_class::throttled);
+        case fate::timeout: return coterie::unexpected(retry::error_class::ambiguous);
+        case fate::not_found: return coterie::unexpected(retry::error_class::permanent);
         case fate::unlisted_exception: throw unlisted_error();
-        default: return std::unexpected(retry::error_class::cancelled);
+        default: return coterie::unexpected(retry::error_class::cancelled);
     }
 }
 

@@ -2,11 +2,11 @@
 
 // Stores of users, whose writes fail and say so in different ways.
 
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/call_store.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <system_error>
 
 #include <coterie/core/clock.hpp>
@@ -26,9 +26,9 @@ constexpr steady_time start(seconds(1000));
 
 // Each of these has the result of a write that succeeds or fails, and recognises the error of the table.
 struct by_expected {
-    static std::expected<void, int> result(bool is_done) {
+    static coterie::expected<void, int> result(bool is_done) {
         if (is_done) return {};
-        return std::unexpected(28);
+        return coterie::unexpected(28);
     }
     static bool is_cause(int error) { return error == 28; }
 };

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <chrono>
-#include <expected>
 #include <optional>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
@@ -43,8 +43,8 @@ TEST_CASE("the hook on_error sees each error of the operation, and the delay aft
     retry::no_budget budget;
     error_log log;
     const retry::retry_environment here{clock, sleeper, random, budget, log};
-    const auto operation = [](retry::attempt a) -> std::expected<void, int> {
-        return std::unexpected(500 + static_cast<int>(a.number));
+    const auto operation = [](retry::attempt a) -> coterie::expected<void, int> {
+        return coterie::unexpected(500 + static_cast<int>(a.number));
     };
     const auto classify = [](int) { return error_class::transient; };
 

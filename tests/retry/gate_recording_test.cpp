@@ -149,9 +149,10 @@ TEST_CASE("gates say what the attempts that reached the server say, and nothing 
         retry::concurrency_limit limit(w.limit_options());
         const retry::pipeline guards{retry::breaker_gate{breaker}, retry::throttle_gate{throttle},
                                      retry::rate_gate{bucket}, retry::concurrency_gate{limit}};
-        const retry::retry_policy policy{.backoff = retry::constant_backoff{},
-                                         .max_attempts = uniform_between(random, 1U, 3U),
-                                         .is_idempotent = true};
+        const retry::retry_policy<retry::constant_backoff<>> policy{
+            .backoff = retry::constant_backoff{},
+            .max_attempts = uniform_between(random, 1U, 3U),
+            .is_idempotent = true};
         server there;
         recording expected(w);
         std::size_t last_id = 0;
@@ -237,8 +238,9 @@ TEST_CASE("a local storm does not close the way to a server that took all that r
             int passed = 0;
             for (int i = 0; i < count; ++i) {
                 passed += guards.call(
-                                    retry::retry_policy{.backoff = retry::constant_backoff{}}, {},
-                                    retry::retry_environment{clock, sleeper, random},
+                                    retry::retry_policy<retry::constant_backoff<>>{
+                                        .backoff = retry::constant_backoff{}},
+                                    {}, retry::retry_environment{clock, sleeper, random},
                                     [](retry::attempt) -> test::scripted_result { return 1; },
                                     [](const retry::failure& f) { return f; })
                                   .has_value()

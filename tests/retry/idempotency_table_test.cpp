@@ -37,7 +37,9 @@ using table = idempotency_table<std::string, int>;
 
 constexpr std::uint64_t parameters = 42;
 
-std::unexpected<idempotency_errc> fenced() { return std::unexpected(idempotency_errc::fenced); }
+coterie::unexpected<idempotency_errc> fenced() {
+    return coterie::unexpected(idempotency_errc::fenced);
+}
 
 /// Begins a call that is to be run, and says what came of it.
 void run(table& t, const std::string& key, int result, steady_time now) {

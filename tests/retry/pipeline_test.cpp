@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/pipeline.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -40,8 +40,9 @@ using retry::stop_reason;
 namespace {
 
 constexpr steady_time start(1000s);
-constexpr retry::retry_policy policy{.backoff = retry::constant_backoff{1s}, .max_attempts = 4};
-using answer = std::expected<int, error_class>;
+constexpr retry::retry_policy<retry::constant_backoff<>> policy{
+    .backoff = retry::constant_backoff{1s}, .max_attempts = 4};
+using answer = coterie::expected<int, error_class>;
 
 using breaker_gate = retry::breaker_gate<retry::circuit_breaker<>>;
 using throttle_gate = retry::throttle_gate<retry::adaptive_throttle>;
@@ -96,7 +97,7 @@ TEST_CASE("a breaker that opens ends the retries, and while it is open there is 
     int attempts = 0;
     const auto fails = [&](attempt) -> answer {
         ++attempts;
-        return std::unexpected(error_class::transient);
+        return coterie::unexpected(error_class::transient);
     };
     const pipeline guards{retry::breaker_gate{b.breaker}};
     const auto first = b.call(guards, fails);
@@ -114,7 +115,9 @@ TEST_CASE("a breaker that opens ends the retries, and while it is open there is 
 
 TEST_CASE("a rate that is used up is not retried") {
     workbench b;
-    const auto fails = [](attempt) -> answer { return std::unexpected(error_class::throttled); };
+    const auto fails = [](attempt) -> answer {
+        return coterie::unexpected(error_class::throttled);
+    };
     const auto result = b.call(pipeline{retry::rate_gate{b.bucket}}, fails);
     CHECK(result.error().error.refused_by == gate_kind::rate);
     CHECK(result.error().reason == stop_reason::refused);
@@ -123,8 +126,9 @@ TEST_CASE("a rate that is used up is not retried") {
 
 TEST_CASE("the operation's own error comes back when the policy ends it") {
     workbench b;
-    const auto result = b.call(
-        pipeline<>{}, [](attempt) -> answer { return std::unexpected(error_class::transient); });
+    const auto result = b.call(pipeline<>{}, [](attempt) -> answer {
+        return coterie::unexpected(error_class::transient);
+    });
     CHECK(result.error().reason == stop_reason::attempts_exhausted);
     CHECK(result.error().error.error == error_class::transient);
 }
@@ -163,10 +167,10 @@ TEST_CASE("what each class of error tells each gate") {
         INFO(describe(r.e));
         workbench b;
         b.breaker.on_success(b.breaker.try_acquire(start).value(), start);
-        const auto once =
-            retry::retry_policy{.backoff = retry::constant_backoff{}, .max_attempts = 1};
+        const auto once = retry::retry_policy<retry::constant_backoff<>>{
+            .backoff = retry::constant_backoff{}, .max_attempts = 1};
         (void)b.all().call(
-            once, {}, b.here, [&](attempt) -> answer { return std::unexpected(r.e); },
+            once, {}, b.here, [&](attempt) -> answer { return coterie::unexpected(r.e); },
             [](error_class e) { return e; });
         CHECK(b.breaker.tally(start) ==
               retry::call_tally{1 + r.breaker_calls, r.breaker_failures, 0});
@@ -343,7 +347,7 @@ TEST_CASE("without time for the first attempt no gate is asked, whatever the typ
     struct no_default {
         explicit no_default(int) {}
     };
-    using result = std::expected<int, no_default>;
+    using result = coterie::expected<int, no_default>;
     const auto transient = [](const no_default&) { return error_class::transient; };
     const retry::deadline passed(start);
     workbench b;
@@ -362,7 +366,7 @@ TEST_CASE("without time for the first attempt no gate is asked, whatever the typ
     CHECK(b.bucket.tokens(start) == 3);
 
     const auto late_error = [&]<class E>(E) {
-        const auto operation = [](attempt) -> std::expected<int, E> { return 1; };
+        const auto operation = [](attempt) -> coterie::expected<int, E> { return 1; };
         const auto classify = [](const E&) { return error_class::transient; };
         return retry::retry_call(policy, passed, b.here, operation, classify).error().error;
     };
@@ -423,7 +427,7 @@ TEST_CASE("a gate that holds its own state keeps it from one blocking call to th
 TEST_CASE("a call without a value goes through as well") {
     workbench b;
     const auto result = b.all().call(
-        policy, {}, b.here, [](attempt) -> std::expected<void, int> { return {}; },
+        policy, {}, b.here, [](attempt) -> coterie::expected<void, int> { return {}; },
         [](int) { return error_class::transient; });
     CHECK(result.has_value());
 }

@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <list>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/adaptive_throttle.hpp>
 #include <coterie/retry/call_window.hpp>
@@ -35,7 +35,7 @@ namespace {
 constexpr milliseconds interval(100);  // between two calls
 constexpr steady_time start(seconds(1000));
 
-using response = std::expected<int, retry::error_class>;
+using response = coterie::expected<int, retry::error_class>;
 
 struct awaited_response : test::event_loop::waiting {
     response result;
@@ -55,7 +55,7 @@ std::chrono::nanoseconds recovery_time(const auto& gates, retry::error_class out
     const auto operation = [&](retry::attempt) {
         const steady_time now = loop.clock.now();
         return awaited_response{{&loop, now + latency},
-                                now < healthy ? response(std::unexpect, outage) : 1};
+                                now < healthy ? response(coterie::unexpect, outage) : 1};
     };
     const auto begin = [&] {
         return gates.template call_async<test::task, response>(

@@ -158,7 +158,8 @@ TEST_CASE("what is past is now, and what is too far is the longest duration") {
     CHECK(parse_retry_after(std::string(1000, '0') + "7", present) == 7s);
 
     // and so a date that has passed is not a server that forbids a retry
-    constexpr retry::retry_policy policy{.backoff = retry::constant_backoff{}};
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{.backoff =
+                                                                        retry::constant_backoff{}};
     rng random(1);
     retry::retry_state call(policy, steady_time(1h));
     CHECK(call.on_failure(steady_time(1h), retry::error_class::throttled,

@@ -104,8 +104,9 @@ void compare_drivers(const Backoff& backoff, const char* name) {
     CHECK(endings.size() >= 8);  // all but a cancelled sleep has happened
 }
 
-constexpr retry::retry_policy plain{
-    .backoff = retry::exponential_backoff{.base = 1s, .cap = 20s, .jitter = retry::no_jitter{}}};
+constexpr retry::retry_policy<retry::exponential_backoff<retry::no_jitter>> plain{
+    .backoff = retry::exponential_backoff<retry::no_jitter>{
+        .base = 1s, .cap = 20s, .jitter = retry::no_jitter{}}};
 const script fails_once{{0s, failure(retry::error_class::transient)}, {0s, {}}};
 
 }  // namespace

@@ -47,7 +47,8 @@ template <class Budget>
 amplification amplify(Budget& budget, double failure_rate, int calls, rng& random,
                       steady_time now = start) {
     // As constexpr, in a template, this crashes g++ 16.2.
-    const retry::retry_policy policy{.backoff = retry::constant_backoff{}, .max_attempts = 4};
+    const retry::retry_policy<retry::constant_backoff<>> policy{
+        .backoff = retry::constant_backoff{}, .max_attempts = 4};
     int attempts = 0, successes = 0;
     for (int i = 0; i < calls; ++i) {
         now += 1ms;
@@ -139,7 +140,8 @@ TEST_CASE("tokens: five failures of ten forbid retries, one success allows them 
 }
 
 TEST_CASE("a token budget counts only failures that could be retried") {
-    constexpr retry::retry_policy policy{.backoff = retry::constant_backoff{}, .max_attempts = 1};
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{
+        .backoff = retry::constant_backoff{}, .max_attempts = 1};
     token_budget budget;
     rng random(1);
     for (const auto e : {error_class::permanent, error_class::refused, error_class::cancelled}) {
@@ -353,7 +355,8 @@ TEST_CASE("concurrency: a fifth of the calls in flight, three at least") {
 }
 
 TEST_CASE("concurrency: a call that is given up returns its place") {
-    constexpr retry::retry_policy policy{.backoff = retry::constant_backoff{}};
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{.backoff =
+                                                                        retry::constant_backoff{}};
     concurrency_budget budget;
     rng random(1);
     for (int i = 0; i < 100; ++i) {
@@ -366,7 +369,7 @@ TEST_CASE("concurrency: a call that is given up returns its place") {
 }
 
 TEST_CASE("quota: a retry that succeeds costs nothing, one that fails is paid for by others") {
-    constexpr retry::retry_policy policy{
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{
         .backoff = retry::constant_backoff{}, .max_attempts = 4, .is_idempotent = true};
     quota_budget budget;
     rng random(1);
@@ -400,7 +403,8 @@ TEST_CASE("quota: a retry that succeeds costs nothing, one that fails is paid fo
 }
 
 TEST_CASE("what was not sent earns nothing and costs nothing") {
-    constexpr retry::retry_policy policy{.backoff = retry::constant_backoff{}};
+    constexpr retry::retry_policy<retry::constant_backoff<>> policy{.backoff =
+                                                                        retry::constant_backoff{}};
     rng random(1);
     ratio_budget ratio({.ratio = 1, .min_per_second = 0});
     for (int i = 0; i < 100; ++i) {  // a breaker is open

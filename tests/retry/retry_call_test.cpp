@@ -4,11 +4,11 @@
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #endif
 
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/retry_call.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -40,8 +40,10 @@ using test::script;
 namespace {
 
 constexpr steady_time start(1000s);
-constexpr retry::exponential_backoff plain{.base = 1s, .cap = 20s, .jitter = retry::no_jitter{}};
-constexpr retry::retry_policy policy{.backoff = plain};
+constexpr retry::exponential_backoff<retry::no_jitter> plain{
+    .base = 1s, .cap = 20s, .jitter = retry::no_jitter{}};
+constexpr retry::retry_policy<retry::exponential_backoff<retry::no_jitter>> policy{.backoff =
+                                                                                       plain};
 
 struct workbench {
     manual_steady_clock clock{start};
@@ -111,10 +113,10 @@ TEST_CASE("the operation knows its attempt and its deadline") {
     const deadline until(start + 1h);
     const auto result = retry_call(
         policy, until, b.here,
-        [&](attempt a) -> std::expected<void, std::string> {
+        [&](attempt a) -> coterie::expected<void, std::string> {
             numbers.push_back(a.number);
             CHECK(a.until == until);
-            if (a.number < 3) return std::unexpected("no");
+            if (a.number < 3) return coterie::unexpected("no");
             return {};
         },
         [](const std::string&) { return error_class::transient; });
@@ -127,8 +129,8 @@ TEST_CASE("values and errors are moved, not copied") {
     using pointer = std::unique_ptr<int>;
     auto result = retry_call(
         policy, {}, b.here,
-        [](attempt a) -> std::expected<pointer, pointer> {
-            if (a.number == 1) return std::unexpected(pointer());
+        [](attempt a) -> coterie::expected<pointer, pointer> {
+            if (a.number == 1) return coterie::unexpected(pointer());
             return std::make_unique<int>(7);
         },
         [](const pointer&) { return error_class::transient; });
@@ -136,8 +138,8 @@ TEST_CASE("values and errors are moved, not copied") {
     CHECK(**result == 7);
     result = retry_call(
         policy, {}, b.here,
-        [](attempt) -> std::expected<pointer, pointer> {
-            return std::unexpected(std::make_unique<int>(8));
+        [](attempt) -> coterie::expected<pointer, pointer> {
+            return coterie::unexpected(std::make_unique<int>(8));
         },
         [](const pointer&) { return error_class::permanent; });
     CHECK(*result.error().error == 8);
@@ -160,7 +162,7 @@ TEST_CASE("the first attempt needs time before the deadline too") {
         const auto result = retry_call(
             retry::retry_policy{.min_attempt_time = min_attempt_time}, until,
             retry_environment{b.clock, b.sleeper, b.random, budget, seen},
-            [&](attempt) -> std::expected<bool, int> { return has_run = true; },
+            [&](attempt) -> coterie::expected<bool, int> { return has_run = true; },
             [](int) { return error_class::transient; });
         CHECK((budget.calls() == 0 && budget.retries() == 0));
         if (has_run) return true;
@@ -193,7 +195,7 @@ TEST_CASE("a sleep that lasts beyond the deadline is the last") {
     test::decisions seen;
     const auto result = retry_call(
         policy, deadline(start + 10s), retry_environment{clock, sleeper, random, budget, seen},
-        [](attempt) -> std::expected<int, int> { return std::unexpected(5); },
+        [](attempt) -> coterie::expected<int, int> { return coterie::unexpected(5); },
         [](int) { return error_class::transient; });
     CHECK(result.error() == retry_error<int>{5, stop_reason::deadline, 1});
     CHECK((budget.calls() == 0 && budget.retries() == 0));
@@ -218,9 +220,9 @@ TEST_CASE("a budget that is spent ends calls at once") {
     for (int i = 0; i < 20; ++i) {
         const auto result = retry_call(
             policy, {}, retry_environment{clock, sleeper, random, budget},
-            [&](attempt) -> std::expected<int, int> {
+            [&](attempt) -> coterie::expected<int, int> {
                 ++attempts;
-                return std::unexpected(1);
+                return coterie::unexpected(1);
             },
             [](int) { return error_class::transient; });
         CHECK(result.error().reason ==
@@ -231,7 +233,8 @@ TEST_CASE("a budget that is spent ends calls at once") {
 }
 
 TEST_CASE("stop wakes a caller that sleeps for an hour", "[concurrent]") {
-    constexpr retry::retry_policy slow{.backoff = retry::constant_backoff{1h}};
+    constexpr retry::retry_policy<retry::constant_backoff<>> slow{.backoff =
+                                                                      retry::constant_backoff{1h}};
     std::stop_source stop;
     adapt::stop_token_sleeper sleeper(stop.get_token());
     coterie::steady_clock clock;
@@ -242,7 +245,7 @@ TEST_CASE("stop wakes a caller that sleeps for an hour", "[concurrent]") {
     });
     const auto result = retry_call(
         slow, {}, retry_environment{clock, sleeper, random},
-        [](attempt) -> std::expected<int, int> { return std::unexpected(1); },
+        [](attempt) -> coterie::expected<int, int> { return coterie::unexpected(1); },
         [](int) { return error_class::transient; });
     CHECK(result.error() == retry_error<int>{1, stop_reason::cancelled, 1});
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/retry_counters.hpp>
 
 #include <chrono>
-#include <expected>
 #include <optional>
 #include <thread>
 #include <vector>
@@ -30,7 +30,7 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr retry::retry_policy counted_policy{
+constexpr retry::retry_policy<retry::constant_backoff<retry::no_jitter>> counted_policy{
     .backoff = retry::constant_backoff<retry::no_jitter>{.delay = milliseconds(250)},
     .max_attempts = 3};
 
@@ -46,8 +46,8 @@ TEST_CASE("counters follow the calls of retry_call") {
     retry_counters counters;
     const retry::retry_environment env{clock, sleeper, random, budget, counters};
     const auto call = [&](unsigned failures, error_class e) {
-        const auto operation = [&](retry::attempt a) -> std::expected<int, int> {
-            if (a.number <= failures) return std::unexpected(503);
+        const auto operation = [&](retry::attempt a) -> coterie::expected<int, int> {
+            if (a.number <= failures) return coterie::unexpected(503);
             return 0;
         };
         return retry::retry_call(counted_policy, {}, env, operation, [&](int) { return e; });

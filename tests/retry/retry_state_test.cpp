@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/retry/retry_state.hpp>
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <limits>
 #include <optional>
 #include <string>
@@ -32,10 +32,10 @@ using std::chrono::nanoseconds;
 
 namespace {
 
-using outcome = std::expected<steady_time, stop_reason>;
+using outcome = coterie::expected<steady_time, stop_reason>;
 
 constexpr steady_time start(1000s);
-constexpr exponential_backoff plain{.base = 1s, .cap = 20s, .jitter = no_jitter{}};
+constexpr exponential_backoff<no_jitter> plain{.base = 1s, .cap = 20s, .jitter = no_jitter{}};
 constexpr error_class all_classes[] = {error_class::transient, error_class::throttled,
                                        error_class::ambiguous, error_class::permanent,
                                        error_class::refused,   error_class::cancelled};
@@ -76,7 +76,7 @@ static_assert(sizeof(retry_state<retry::decorrelated_jitter, ledger, observed>) 
 static_assert(sizeof(retry_state<retry::linear_backoff<>, ledger, observed>) <= 64);
 
 constexpr outcome in_a_constant() {
-    constexpr retry_policy policy{.backoff = plain};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain};
     retry_state call(policy, start);
     rng random(1);
     return call.on_failure(start, error_class::transient, std::nullopt, random);
@@ -88,12 +88,13 @@ outcome failed(auto& call, error_class e = error_class::transient,
     return call.on_failure(now, e, retry_after, rng(1));
 }
 
-outcome stopped(stop_reason r) { return std::unexpected(r); }
+outcome stopped(stop_reason r) { return coterie::unexpected(r); }
 
 }  // namespace
 
 TEST_CASE("each attempt waits longer, until there are no more") {
-    constexpr retry_policy policy{.backoff = plain, .max_attempts = 4};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain,
+                                                                  .max_attempts = 4};
     retry_state call(policy, start);
     CHECK(failed(call) == start + 1s);
     CHECK(failed(call) == start + 2s);
@@ -104,7 +105,8 @@ TEST_CASE("each attempt waits longer, until there are no more") {
 
 TEST_CASE("an attempt is one, and none is none more") {
     for (const std::uint32_t most : {0U, 1U}) {
-        const retry_policy policy{.backoff = plain, .max_attempts = most};
+        const retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain,
+                                                                  .max_attempts = most};
         retry_state call(policy, start);
         CHECK(failed(call) == stopped(stop_reason::attempts_exhausted));
     }
@@ -112,7 +114,8 @@ TEST_CASE("an attempt is one, and none is none more") {
 
 TEST_CASE("what is tried again, and why not: every class, idempotent or not") {
     for (const bool is_idempotent : {false, true}) {
-        const retry_policy policy{.backoff = plain, .is_idempotent = is_idempotent};
+        const retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain,
+                                                                  .is_idempotent = is_idempotent};
         for (const error_class e : all_classes) {
             retry_state call(policy, start);
             const outcome got = failed(call, e);
@@ -134,7 +137,8 @@ TEST_CASE("what is tried again, and why not: every class, idempotent or not") {
 }
 
 TEST_CASE("what the server asks for is a floor") {
-    constexpr retry_policy policy{.backoff = plain, .max_attempts = 10, .retry_after_spread = 0};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{
+        .backoff = plain, .max_attempts = 10, .retry_after_spread = 0};
     retry_state call(policy, start);
     CHECK(failed(call, error_class::throttled, 5s) == start + 5s);
     CHECK(failed(call, error_class::throttled, 1ms) == start + 2s);
@@ -146,7 +150,7 @@ TEST_CASE("what the server asks for is a floor") {
 }
 
 TEST_CASE("a server cannot ask for more than the policy grants") {
-    constexpr retry_policy policy{
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{
         .backoff = plain, .max_retry_after_excess = 5s, .retry_after_spread = 0};
     retry_state call(policy, start);
     CHECK(failed(call, error_class::throttled, 5s) == start + 5s);
@@ -156,10 +160,10 @@ TEST_CASE("a server cannot ask for more than the policy grants") {
 
 TEST_CASE("what the server asks for starts the backoff anew, where the policy says so") {
     for (const bool resets : {false, true}) {
-        const retry_policy policy{.backoff = plain,
-                                  .max_attempts = 10,
-                                  .retry_after_resets = resets,
-                                  .retry_after_spread = 0};
+        const retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain,
+                                                                  .max_attempts = 10,
+                                                                  .retry_after_resets = resets,
+                                                                  .retry_after_spread = 0};
         const auto then = [&](nanoseconds if_reset, nanoseconds if_not) {
             return start + (resets ? if_reset : if_not);
         };
@@ -178,9 +182,10 @@ TEST_CASE("what the server asks for starts the backoff anew, where the policy sa
 }
 
 TEST_CASE("throttling has its own base and shares the growth") {
-    constexpr retry_policy policy{.backoff = plain,
-                                  .throttled = {.base = 10s, .cap = 30s, .jitter = no_jitter{}},
-                                  .max_attempts = 9};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{
+        .backoff = plain,
+        .throttled = {.base = 10s, .cap = 30s, .jitter = no_jitter{}},
+        .max_attempts = 9};
     retry_state call(policy, start);
     CHECK(failed(call) == start + 1s);
     CHECK(failed(call, error_class::throttled) == start + 20s);
@@ -190,7 +195,8 @@ TEST_CASE("throttling has its own base and shares the growth") {
 }
 
 TEST_CASE("a retry that could not end in time is not begun") {
-    const retry_policy policy{.backoff = plain, .min_attempt_time = 300ms};
+    const retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain,
+                                                              .min_attempt_time = 300ms};
     {
         retry_state call(policy, start, deadline(start + 1300ms));
         CHECK(call.until() == deadline(start + 1300ms));
@@ -208,7 +214,7 @@ TEST_CASE("a retry that could not end in time is not begun") {
 }
 
 TEST_CASE("the deadline is checked before the budget is charged") {
-    constexpr retry_policy policy{.backoff = plain};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain};
     ledger budget;
     retry_state call(policy, start, deadline(start + 1ms), budget);
     CHECK(failed(call) == stopped(stop_reason::deadline));
@@ -216,7 +222,8 @@ TEST_CASE("the deadline is checked before the budget is charged") {
 }
 
 TEST_CASE("the budget sees each call and each failure that could be retried, once") {
-    constexpr retry_policy policy{.backoff = plain, .max_attempts = 2};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{.backoff = plain,
+                                                                  .max_attempts = 2};
     using lines = std::vector<std::string>;
     ledger budget;
     {
@@ -270,7 +277,8 @@ TEST_CASE("the budget sees each call and each failure that could be retried, onc
 }
 
 TEST_CASE("the observer is told of each attempt") {
-    constexpr retry_policy policy{.backoff = plain, .is_idempotent = true, .retry_after_spread = 0};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{
+        .backoff = plain, .is_idempotent = true, .retry_after_spread = 0};
     retry::no_budget endless;
     observed seen;
     {
@@ -288,8 +296,8 @@ TEST_CASE("the observer is told of each attempt") {
 }
 
 TEST_CASE("attempts do not wrap") {
-    constexpr retry_policy policy{.backoff = plain,
-                                  .max_attempts = std::numeric_limits<std::uint32_t>::max()};
+    constexpr retry_policy<exponential_backoff<no_jitter>> policy{
+        .backoff = plain, .max_attempts = std::numeric_limits<std::uint32_t>::max()};
     retry_state call(policy, start);
     for (int i = 0; i < 10'000; ++i) CHECK(failed(call).has_value());
     CHECK(failed(call) == start + 20s);

@@ -175,7 +175,7 @@ TEST_CASE("Polly's V2: a smooth sum of delays, and nearly all clients at the cap
     check_nobody(retry::decorrelated_jitter{seconds(1), seconds(30)});
 
     // What a retry_state takes.
-    const retry::retry_policy policy{.backoff = polly_v2{seconds(1), seconds(30)}};
+    const retry::retry_policy<polly_v2> policy{.backoff = polly_v2{seconds(1), seconds(30)}};
     retry::retry_state call(policy, {});
     rng mine(test::seed(), "call"), theirs_again = mine;
     polly_v2::state_type state;
@@ -266,8 +266,9 @@ TEST_CASE("gRPC's connection backoff: 1 s, 1.6 times as long each time, +-20 %")
     const double initial = rules.at("initial_s"), multiplier = rules.at("multiplier");
     const double longest = rules.at("max_s"), part = rules.at("jitter");
     // There the jitter may pass the maximum, so the cap here is above it.
-    const retry::exponential_backoff backoff{seconds(initial), seconds(longest * (1 + part)),
-                                             multiplier, retry::proportional_jitter{part}};
+    const retry::exponential_backoff<retry::proportional_jitter> backoff{
+        seconds(initial), seconds(longest * (1 + part)), multiplier,
+        retry::proportional_jitter{part}};
     rng random(test::seed(), "grpc");
     double current = initial;
     for (std::uint32_t n = 0; n < 15; ++n) {
@@ -284,10 +285,11 @@ TEST_CASE(
     const double initial = rules.at("initial_ms").get<double>() / 1000;
     const double part = rules.at("randomization"), longest = rules.at("max_interval_s");
     const double multiplier = rules.at("multiplier");
-    const retry::exponential_backoff theirs{seconds(initial), seconds(longest * (1 + part)),
-                                            multiplier, retry::proportional_jitter{part}};
-    const retry::exponential_backoff ours{seconds(initial), seconds(longest), multiplier,
-                                          retry::proportional_jitter{part}};
+    const retry::exponential_backoff<retry::proportional_jitter> theirs{
+        seconds(initial), seconds(longest * (1 + part)), multiplier,
+        retry::proportional_jitter{part}};
+    const retry::exponential_backoff<retry::proportional_jitter> ours{
+        seconds(initial), seconds(longest), multiplier, retry::proportional_jitter{part}};
     rng random(test::seed(), "go");
     check_range(range(theirs, {}, random), initial * (1 - part), initial * (1 + part));
     check_range(range(theirs, theirs.state_after(60), random), longest * (1 - part),

@@ -6,11 +6,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/retry/error.hpp>
@@ -25,12 +25,12 @@ struct step {
 };
 
 using script = std::vector<step>;
-using scripted_result = std::expected<int, retry::failure>;
+using scripted_result = coterie::expected<int, retry::failure>;
 
 /// What comes of attempt number `n` of a script, whose last step stays.
 inline scripted_result play(const script& s, std::uint32_t n) {
     const step& now = s[n <= s.size() ? n - 1 : s.size() - 1];
-    if (now.fails) return std::unexpected(*now.fails);
+    if (now.fails) return coterie::unexpected(*now.fails);
     return static_cast<int>(n);
 }
 

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <type_traits>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
@@ -57,7 +58,7 @@ auto retried(const auto& policy, nanoseconds asked, deadline until = {}) {
 
 TEST_CASE("the spread is a fifth of the wait, with every backoff") {
     const auto check = [](const auto& backoff) {
-        const retry_policy policy{.backoff = backoff};
+        const retry_policy<std::remove_cvref_t<decltype(backoff)>> policy{.backoff = backoff};
         check_spread(seconds(1), milliseconds(1200), retried(policy, seconds(1)));
         check_spread(seconds(600), seconds(720), retried(policy, seconds(600)));
     };
@@ -86,7 +87,8 @@ TEST_CASE("clients that were told the same date at different times come back aft
 }
 
 TEST_CASE("the spread shrinks to fit the deadline and the limit") {
-    constexpr retry_policy policy{.backoff = one_second, .min_attempt_time = seconds(1)};
+    constexpr retry_policy<retry::constant_backoff<>> policy{.backoff = one_second,
+                                                             .min_attempt_time = seconds(1)};
     check_spread(seconds(60), seconds(61),
                  retried(policy, seconds(60), deadline(start + seconds(63))));
     rng random(1);
@@ -94,13 +96,14 @@ TEST_CASE("the spread shrinks to fit the deadline and the limit") {
           start + seconds(60));
     CHECK(retried(policy, nanoseconds::max() - seconds(1))(random) == steady_time::max());
 
-    constexpr retry_policy limited{.backoff = one_second, .max_retry_after_excess = seconds(60)};
+    constexpr retry_policy<retry::constant_backoff<>> limited{
+        .backoff = one_second, .max_retry_after_excess = seconds(60)};
     check_spread(seconds(60), seconds(61), retried(limited, seconds(60)));
     CHECK(retried(limited, seconds(600))(random) == start + seconds(61));
 }
 
 TEST_CASE("a wait that the backoff covers takes no further random number") {
-    constexpr retry_policy policy{.backoff = one_second};
+    constexpr retry_policy<retry::constant_backoff<>> policy{.backoff = one_second};
     rng random(1);
     CHECK(retried(policy, {})(random) == start + seconds(1));
     CHECK(retried(policy, milliseconds(500))(random) == start + seconds(1));

@@ -11,6 +11,7 @@
 
 #include "support/catch.hpp"
 #include "support/check_all_tried.hpp"
+#include "support/has_substring.hpp"
 #include "support/interleave.hpp"
 
 using namespace coterie;
@@ -129,7 +130,7 @@ TEST_CASE("threads report the changes of a breaker in order, one at a time", "[c
     }
     for (auto& thread : threads) thread.join();
     CHECK(log.letters.starts_with("oc"));
-    CHECK(!log.letters.contains('!'));
+    CHECK(!test::has_substring(log.letters, "!"));
     CHECK(log.last == breaker.state(start));
 }
 
@@ -158,7 +159,8 @@ TEST_CASE("in any order of threads a forced breaker stays open, and a reset one 
                     test::require(s->breaker.state(start + hours(1)) == wanted,
                                   "the operator decides");
                     test::require(s->log.last == wanted, "the last report is the state");
-                    test::require(!s->log.letters.contains('!'), "the reports are in order");
+                    test::require(!test::has_substring(s->log.letters, "!"),
+                                  "the reports are in order");
                 });
             });
         test::check_all_tried(found, 100);

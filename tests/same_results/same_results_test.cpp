@@ -75,8 +75,10 @@ private:
 };
 
 // What LinkedIn measured (see docs/quorum.md).
-constexpr quorum::mixture ssd{.9122, quorum::pareto{delay(.235), 10}, quorum::exponential{1.66}};
-constexpr quorum::mixture disk{.38, quorum::pareto{delay(1.05), 1.51}, quorum::exponential{.183}};
+constexpr quorum::mixture<quorum::pareto, quorum::exponential> ssd{
+    .9122, quorum::pareto{delay(.235), 10}, quorum::exponential{1.66}};
+constexpr quorum::mixture<quorum::pareto, quorum::exponential> disk{
+    .38, quorum::pareto{delay(1.05), 1.51}, quorum::exponential{.183}};
 
 void add_delays(table& t) {
     rng random(1);

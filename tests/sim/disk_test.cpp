@@ -202,7 +202,7 @@ TEST_CASE("the content and the name of a file are durable each by itself") {
 
 TEST_CASE("what is not there is not found") {
     disk d = new_disk();
-    const auto not_found = std::unexpected(file_errc::not_found);
+    const auto not_found = coterie::unexpected(file_errc::not_found);
     std::array<std::byte, 4> buffer{};
     CHECK(d.read("a", 0, buffer).error() == file_errc::not_found);
     CHECK(d.truncate("a", 0) == not_found);

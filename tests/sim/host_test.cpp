@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/host.hpp>
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <string>
 #include <utility>
@@ -47,13 +47,13 @@ void add_promiser(host& node) { (void)node.add("promises", promiser()); }
 struct picky_promiser : promiser {
     std::uint64_t refused = 0;
 
-    std::expected<void, int> restore(persist_token token, const snapshot& s) {
-        if (s == refused) return std::unexpected(1);
+    coterie::expected<void, int> restore(persist_token token, const snapshot& s) {
+        if (s == refused) return coterie::unexpected(1);
         promiser::restore(token, s);
         return {};
     }
-    std::expected<void, parse_errc> replay(persist_token token, const record& r) {
-        if (r == refused) return std::unexpected(parse_errc::out_of_range);
+    coterie::expected<void, parse_errc> replay(persist_token token, const record& r) {
+        if (r == refused) return coterie::unexpected(parse_errc::out_of_range);
         promiser::replay(token, r);
         return {};
     }
@@ -71,7 +71,8 @@ struct archive : test::quiet_protocol {
 
     void restore(persist_token token, const snapshot&) { last = token; }
     void replay(persist_token token, const record&) { last = token; }
-    std::expected<void, error> receive(const address&, const message& m, steady_time, output& out) {
+    coterie::expected<void, error> receive(const address&, const message& m, steady_time,
+                                           output& out) {
         out.records.push_back({++last, m.content});
         return {};
     }
@@ -93,7 +94,8 @@ struct follower : test::quiet_protocol {
         is_in_order = is_in_order && token == last + 1 && r == count + 1;
         last = token, count = r;
     }
-    std::expected<void, error> receive(const address&, const message& m, steady_time, output& out) {
+    coterie::expected<void, error> receive(const address&, const message& m, steady_time,
+                                           output& out) {
         if (m.number == 0) {
             out.records.push_back({++last, ++count});
             if (m.content.size() > 100) out.snapshot = {last, {count, m.content}};
@@ -120,8 +122,8 @@ struct echo : test::quiet_protocol {
 
     void restore(persist_token token, const snapshot&) { last = token; }
     void replay(persist_token token, const record&) { last = token; }
-    std::expected<void, error> receive(const address& from, const message& m, steady_time,
-                                       output& out) {
+    coterie::expected<void, error> receive(const address& from, const message& m, steady_time,
+                                           output& out) {
         ++received;
         if (last == 0) out.records.push_back({++last, 0});
         for (std::uint64_t i = 0; i < m.number; ++i)
@@ -142,7 +144,8 @@ struct version_notes : test::quiet_protocol {
 
     void restore(persist_token, const snapshot&) {}
     void replay(persist_token, const record& r) { replayed.push_back(r.version); }
-    std::expected<void, error> receive(const address&, const message& m, steady_time, output& out) {
+    coterie::expected<void, error> receive(const address&, const message& m, steady_time,
+                                           output& out) {
         out.records.push_back({++received, m});
         return {};
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/network.hpp>
 
 #include <algorithm>
@@ -7,7 +8,6 @@
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <numeric>
 #include <ostream>
@@ -77,7 +77,7 @@ struct even {
 template <>
 struct coterie::codec<even> {
     static void encode(writer& w, const even& e) { w.fixed(e.value); }
-    static std::expected<even, decode_error> decode(reader& r) {
+    static coterie::expected<even, decode_error> decode(reader& r) {
         const even e{r.fixed<std::uint64_t>()};
         if (e.value % 2 != 0) r.fail(decode_errc::invalid_value);
         return r.result(e);

@@ -3,13 +3,13 @@
 // A test may call a node while it is paused or suspended. Nothing that the call asks for is lost, and nothing leaves the
 // node before the resume.
 #include <chrono>
-#include <expected>
 #include <optional>
 #include <span>
 #include <vector>
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
@@ -69,8 +69,8 @@ struct storing_sender {
         due = now + std::chrono::seconds(10);
     }
     static void start(steady_time /*now*/, output& /*out*/) {}
-    static std::expected<void, error> receive(address /*from*/, message /*m*/, steady_time /*now*/,
-                                              output& /*out*/) {
+    static coterie::expected<void, error> receive(address /*from*/, message /*m*/,
+                                                  steady_time /*now*/, output& /*out*/) {
         return {};
     }
     void tick(steady_time /*now*/, output& out) {
@@ -166,8 +166,8 @@ TEST_CASE("a sync that is asked of a halted node ends after the resume") {
     nodes.halt(GENERATE(false, true));
     REQUIRE(nodes.node().disk().append("log", encode(1)).has_value());
     bool is_synced = false;
-    nodes.node().sync("log",
-                      [&](std::expected<void, file_errc> done) { is_synced = done.has_value(); });
+    nodes.node().sync(
+        "log", [&](coterie::expected<void, file_errc> done) { is_synced = done.has_value(); });
     nodes.world.run_for(std::chrono::seconds(5));
     CHECK_FALSE(is_synced);
     nodes.world.resume(halted_pair::halted);

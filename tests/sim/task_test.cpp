@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/task.hpp>
 
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -81,8 +81,8 @@ struct thrower : protocol_defaults {
     using error = int;
     using output = protocol_output<address, int, int>;
 
-    static std::expected<void, error> receive(const address& /*from*/, int m, steady_time /*now*/,
-                                              output& /*out*/) {
+    static coterie::expected<void, error> receive(const address& /*from*/, int m,
+                                                  steady_time /*now*/, output& /*out*/) {
         throw m;
     }
 };

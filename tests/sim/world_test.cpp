@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/core/expected.hpp>
 #include <coterie/sim/world.hpp>
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -292,7 +292,7 @@ TEST_CASE("a sync takes time, and what a crash comes before is not answered") {
     const std::byte one{1};
     const auto write = [&] {
         (void)self.disk().append("f", {&one, 1});
-        self.sync("f", [&](std::expected<void, file_errc> done) { answers += done ? 1 : 100; });
+        self.sync("f", [&](coterie::expected<void, file_errc> done) { answers += done ? 1 : 100; });
     };
     write();
     world.run_for(5ms - 1ns);
@@ -314,7 +314,7 @@ TEST_CASE("a sync covers what was written before it, and nothing later") {
     self.disk().set_profile({.sync = sim::latency::constant(5ms), .survival = 0, .tearing = 0});
     const std::byte one{1};
     (void)self.disk().append("f", {&one, 1});
-    self.sync("f", [](std::expected<void, file_errc>) {});
+    self.sync("f", [](coterie::expected<void, file_errc>) {});
     (void)self.disk().append("f", {&one, 1});
     world.run_for(1s);
     CHECK(self.disk().read("f").size() == 2);

@@ -11,7 +11,6 @@
 #include <cmath>
 #include <compare>
 #include <cstddef>
-#include <expected>
 #include <functional>
 #include <limits>
 #include <map>
@@ -22,6 +21,7 @@
 #include <vector>
 
 #include <coterie/core/decode_error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 
 namespace coterie::test {
@@ -168,7 +168,7 @@ struct std::hash<coterie::test::constant_hash> {
 template <>
 struct coterie::codec<coterie::test::any_case> {
     static void encode(writer& w, const test::any_case& x) { w.string(x.text); }
-    static std::expected<test::any_case, decode_error> decode(reader& r) {
+    static coterie::expected<test::any_case, decode_error> decode(reader& r) {
         return r.result(test::any_case{r.value<std::string>()});
     }
 };

@@ -19,6 +19,7 @@
 #include <coterie/core/clock.hpp>
 
 #include "support/catch.hpp"
+#include "support/has_substring.hpp"
 
 namespace coterie::test {
 
@@ -255,8 +256,8 @@ inline void check_removed_keys(coordination_bench& b, foreign_client& other) {
     b.wait_for_queue("a", "door", 3);
     other.erase_below("door/");
     other.erase_below("workers/");
-    CHECK(b.wait_for("a", held, lost).reason.contains("door/~"));
-    CHECK(b.wait_for("a", worker, lost).reason.contains(".holder"));
+    CHECK(test::has_substring(b.wait_for("a", held, lost).reason, "door/~"));
+    CHECK(test::has_substring(b.wait_for("a", worker, lost).reason, ".holder"));
     b.wait_for("b", second, lost);
     b.wait_for("c", third, lost);
     CHECK_FALSE(b.holds("a", held));

@@ -7,13 +7,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
@@ -34,7 +34,7 @@ struct touchy_number {
 template <>
 struct coterie::codec<coterie::test::touchy_number> {
     static void encode(writer& w, const test::touchy_number& n) { w.varint(n.value); }
-    static std::expected<test::touchy_number, decode_error> decode(reader& r) {
+    static coterie::expected<test::touchy_number, decode_error> decode(reader& r) {
         const std::uint64_t value = r.varint();
         if (value == 0) throw std::runtime_error("decoder");
         return r.result(test::touchy_number{value});
@@ -61,8 +61,8 @@ struct number_log : quiet_protocol {
         if (fails_to_replay) throw std::runtime_error("replay");
         last = token;
     }
-    std::expected<void, error> receive(const address& /*from*/, const message& m,
-                                       steady_time /*now*/, output& out) {
+    coterie::expected<void, error> receive(const address& /*from*/, const message& m,
+                                           steady_time /*now*/, output& out) {
         out.records.push_back({.token = ++last, .record = m.value});
         out.events.push_back({.event = m.value, .after = last});
         if (m.value == fatal) throw std::runtime_error("receive");

@@ -6,9 +6,9 @@
 #include <atomic>
 #include <compare>
 #include <cstdint>
-#include <expected>
 #include <stdexcept>
 
+#include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/memory_store.hpp>
@@ -67,7 +67,7 @@ template <class Key, class Value>
 class fragile_store : public replication::memory_store<Key, Value> {
 public:
     using base = replication::memory_store<Key, Value>;
-    using outcome = std::expected<void, replication::store_errc>;
+    using outcome = coterie::expected<void, replication::store_errc>;
 
     explicit fragile_store(fuse& calls) : calls_(&calls) {}
 
@@ -99,7 +99,7 @@ private:
 template <>
 struct coterie::codec<coterie::test::fragile> {
     static void encode(writer& w, const test::fragile& x) { encode_to(w, x.get()); }
-    static std::expected<test::fragile, decode_error> decode(reader& r) {
+    static coterie::expected<test::fragile, decode_error> decode(reader& r) {
         test::fragile::calls.use();
         return r.result(test::fragile(r.value<int>()));
     }

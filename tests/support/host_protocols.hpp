@@ -4,12 +4,12 @@
 // Small protocols for tests of hosts, in one process (support/host_suite.hpp) and in several (processes/node.cpp).
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
@@ -34,7 +34,7 @@ struct coterie::codec<coterie::test::parcel> {
         w.varint(p.number);
         w.string(p.content);
     }
-    static std::expected<test::parcel, decode_error> decode(reader& r) {
+    static coterie::expected<test::parcel, decode_error> decode(reader& r) {
         test::parcel p{.number = r.varint()};
         p.content = r.string();
         return r.result(std::move(p));
@@ -69,9 +69,9 @@ struct postbox : quiet_protocol {
 
     std::vector<stream_state> streams{};
 
-    std::expected<void, error> receive(const address& from, const message& m, steady_time,
-                                       output& out) {
-        if (m.content == "refuse me") return std::unexpected(error());
+    coterie::expected<void, error> receive(const address& from, const message& m, steady_time,
+                                           output& out) {
+        if (m.content == "refuse me") return coterie::unexpected(error());
         ++received;
         out.events.push_back({{from, m}});
         return {};
@@ -103,8 +103,8 @@ struct promiser : quiet_protocol {
     }
     void replay(persist_token token, const record& r) { last = token, promised = r; }
     void persisted(persist_token token, steady_time, output&) { durable = token; }
-    std::expected<void, error> receive(const address& from, const message& m, steady_time,
-                                       output& out) {
+    coterie::expected<void, error> receive(const address& from, const message& m, steady_time,
+                                           output& out) {
         ++received;
         if (m.number != 0) {
             out.events.push_back({{from, m.number}});

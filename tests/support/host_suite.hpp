@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,6 +17,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
@@ -52,8 +52,8 @@ struct greeter : quiet_protocol {
         streams.push_back(s);
     }
 
-    std::expected<void, error> receive(const address& from, const message& m, steady_time,
-                                       output& out) {
+    coterie::expected<void, error> receive(const address& from, const message& m, steady_time,
+                                           output& out) {
         ++received;
         out.events.push_back({m});
         if (m.text == "hello") out.messages.push_back({from, {"welcome", "English"}});
@@ -75,7 +75,8 @@ struct coterie::versioned_codec<coterie::test::own_version> {
 
     static std::uint8_t version_of(const test::own_version& x) { return x.version; }
     static void encode(writer&, const test::own_version&, std::uint8_t) {}
-    static std::expected<test::own_version, decode_error> decode(reader&, std::uint8_t version) {
+    static coterie::expected<test::own_version, decode_error> decode(reader&,
+                                                                     std::uint8_t version) {
         return test::own_version{version};
     }
 };
@@ -90,7 +91,7 @@ struct coterie::versioned_codec<coterie::test::greeting<Newest>> {
         w.string(g.text);
         if (version >= 2) w.string(g.language);
     }
-    static std::expected<greeting, decode_error> decode(reader& r, std::uint8_t version) {
+    static coterie::expected<greeting, decode_error> decode(reader& r, std::uint8_t version) {
         greeting g{.text = std::string(r.string())};
         if (version >= 2) g.language = r.string();
         return r.result(std::move(g));
@@ -327,7 +328,7 @@ struct measuring_postbox : postbox {
     void run_on(const host_traits& traits) { told = traits; }
     void restore(persist_token, const snapshot&) {}
     void replay(persist_token, const record&) {}
-    std::expected<void, error> receive(const address&, const message& m, steady_time, output&) {
+    coterie::expected<void, error> receive(const address&, const message& m, steady_time, output&) {
         received_bytes = m.content.size();
         return {};
     }

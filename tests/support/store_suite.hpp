@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,6 +13,7 @@
 #include <vector>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -43,8 +43,8 @@ inline stored_text text_of(std::string characters, std::uint64_t number) {
 
 /// All that a store holds, read in pages of `page` keys. Fails where `get` says something else than `scan`.
 template <class Store>
-std::expected<store_content, replication::store_errc> content_of(Store& store,
-                                                                 std::size_t page = 7) {
+coterie::expected<store_content, replication::store_errc> content_of(Store& store,
+                                                                     std::size_t page = 7) {
     using value = replication::last_writer_wins<std::string>;
     store_content found{.keys = {}, .mark = store.mark()};
     std::optional<std::pair<std::uint64_t, std::string>> last;
@@ -60,12 +60,12 @@ std::expected<store_content, replication::store_errc> content_of(Store& store,
                            values.push_back(v);
                            return ++seen < page;
                        });
-        if (!done.has_value()) return std::unexpected(done.error());
+        if (!done.has_value()) return coterie::unexpected(done.error());
         for (std::size_t i = 0; i < names.size(); ++i) {
             if (last.has_value()) CHECK(last->first <= names[i].first);
             stored_text there;
             const auto got = store.get(names[i].first, names[i].second, there);
-            if (!got.has_value()) return std::unexpected(got.error());
+            if (!got.has_value()) return coterie::unexpected(got.error());
             CHECK(*got);
             CHECK(there.value == values[i]);
             CHECK(found.keys.emplace(names[i], there).second);  // no key comes twice
@@ -82,7 +82,7 @@ public:
 
     /// Makes a batch. Returns: what `commit` says, or what was wrong before.
     template <class Store>
-    std::expected<void, replication::store_errc> write(Store& store) {
+    coterie::expected<void, replication::store_errc> write(Store& store) {
         store_content next = content;
         for (std::uint64_t n = 1 + uniform_below(random_, 4); n > 0; --n) {
             // Few tokens, so that some keys share one; and the largest and the smallest.

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <random>
 #include <set>
@@ -14,6 +13,7 @@
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/or_map.hpp>
@@ -121,7 +121,7 @@ struct largest {
 template <>
 struct coterie::codec<coterie::test::largest> {
     static void encode(writer& w, const test::largest& x) { w.varint(x.value); }
-    static std::expected<test::largest, decode_error> decode(reader& r) {
+    static coterie::expected<test::largest, decode_error> decode(reader& r) {
         return r.result(test::largest{r.varint()});
     }
 };
