@@ -21,6 +21,7 @@ option(COTERIE_BUILD_BENCHMARKS "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(COTERIE_BUILD_CHECKS "Add the checks of headers, consumers, snippets and format to ctest" OFF)
 option(COTERIE_BUILD_FUZZERS "Build the fuzzers (clang only)" OFF)
 option(COTERIE_PLATFORM_TESTS "Of the tests, build only those for another platform" OFF)
+option(COTERIE_TEST_AS_CXX20 "Compile the tests and the quickstart programs as C++20" OFF)
 option(COTERIE_INSTALL "Add the headers, the CMake package and the tools to cmake --install" ON)
 option(COTERIE_FETCH_DEPS "Fetch the dependencies that are not installed" OFF)
 

@@ -136,6 +136,11 @@ add_custom_target(
     tidy
     COMMAND ${LINT_CLANG_TIDY} ${tidy_options} -checks=-misc-include-cleaner,misc-definitions-in-headers
             -header-filter=/include/coterie/ ${PROJECT_BINARY_DIR}/generated/every_header.cpp
+    # Only C++20 has the stand-in for std::expected. Its tests instantiate it, and the step lint checks their own lines.
+    COMMAND ${LINT_CLANG_TIDY} -quiet -config-file ${PROJECT_SOURCE_DIR}/.clang-tidy -checks=misc-definitions-in-headers
+            "-line-filter=[{\"name\":\".hpp\"}]"
+            -header-filter=/include/coterie/ ${PROJECT_SOURCE_DIR}/tests/core/expected_test.cpp
+            -- ${flags} ${warnings} -std=c++20 -I${PROJECT_SOURCE_DIR}/tests
     VERBATIM
 )
 
@@ -181,6 +186,7 @@ set(snippet_options --compiler ${CMAKE_CXX_COMPILER} --link sodium --link sqlite
                     --link zookeeper_mt -- ${flags} ${warnings} -Werror ${one_file} ${link_options}
 )
 coterie_add_check(snippets ${Python3_EXECUTABLE} ${tools}/snippets.py ${snippet_options})
+coterie_add_check(snippets.cxx20 ${Python3_EXECUTABLE} ${tools}/snippets.py ${snippet_options} -std=c++20)
 coterie_add_check(snippets.alone ${Python3_EXECUTABLE} ${tools}/snippets.py --alone ${snippet_options})
 
 # The benchmarks take long to optimise, so only their syntax is checked.
@@ -264,3 +270,13 @@ else()
 endif()
 set_tests_properties(consumer.find_package PROPERTIES FIXTURES_REQUIRED installed)
 file(MAKE_DIRECTORY ${built})
+
+# The README's programs and the quickstart programs, in both language modes. The first also compiles every header.
+foreach(way IN ITEMS include_cxx20 include_cxx23 installed_cxx20 installed_cxx23 fetched_cxx20 fetched_cxx23)
+    coterie_add_check(
+        consumer.${way} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/run_unittest.py
+        ${consumers}/programs_test.py Programs.test_${way}
+    )
+    set_tests_properties(consumer.${way} PROPERTIES ENVIRONMENT COTERIE_COMPILER=${CMAKE_CXX_COMPILER} COST 50)
+endforeach()
+set_property(TEST consumer.include_cxx20 APPEND PROPERTY LABELS sources)

@@ -15,7 +15,10 @@ if(CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND CMAKE_CXX_COMPILER_LAUNCHER AND CAT
         set(by_path TRUE)
     endif()
 endif()
-set(common_headers algorithm chrono deque expected filesystem fstream functional map random set span thread)
+set(common_headers algorithm chrono deque filesystem fstream functional map random set span thread)
+if(NOT COTERIE_TEST_AS_CXX20)
+    list(APPEND common_headers expected)
+endif()
 set(COTERIE_CATCH_PCH ${CMAKE_CURRENT_BINARY_DIR}/catch.pch)
 
 # coterie_precompile_catch(<target>): precompiles it, with the flags of the target's folder.
@@ -36,7 +39,7 @@ function(coterie_precompile_catch target)
     # both: the second time its include guard leaves nothing of it.
     add_custom_command(
         OUTPUT ${COTERIE_CATCH_PCH}
-        COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER} ${flags} ${options} ${definitions} ${CMAKE_CXX23_STANDARD_COMPILE_OPTION} -w -Xclang
+        COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER} ${flags} ${options} ${definitions} ${CMAKE_CXX${COTERIE_STANDARD}_STANDARD_COMPILE_OPTION} -w -Xclang
                 -fno-pch-timestamp -fpch-instantiate-templates ${common_headers}
                 -include ${CATCH_HEADER} -x c++-header ${CATCH_HEADER} -MD -MF ${COTERIE_CATCH_PCH}.d -o
                 ${COTERIE_CATCH_PCH} -c

@@ -2,6 +2,16 @@
 #
 # What the project's own tests, examples and benchmarks share. Nothing of it reaches a consumer.
 
+# Each program takes its standard from coterie::coterie, also through coterie::compiled or a component.
+set(COTERIE_STANDARD 23)
+if(COTERIE_TEST_AS_CXX20)
+    if(COTERIE_INSTALL)
+        message(FATAL_ERROR "COTERIE_TEST_AS_CXX20 changes the target coterie::coterie. Add -DCOTERIE_INSTALL=OFF")
+    endif()
+    set(COTERIE_STANDARD 20)
+    set_property(TARGET coterie PROPERTY INTERFACE_COMPILE_FEATURES cxx_std_20)
+endif()
+
 add_library(coterie_warnings INTERFACE)
 target_compile_options(
     coterie_warnings INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow
@@ -56,7 +66,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     endif()
     target_compile_options(coterie_warnings INTERFACE --param=ggc-min-heapsize=${heap_kb})
     # Each use of std::move and std::forward would otherwise be a function to instantiate and inline.
-    target_compile_options(coterie_warnings INTERFACE -ffold-simple-inlines)
+    if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12)
+        target_compile_options(coterie_warnings INTERFACE -ffold-simple-inlines)
+    endif()
     include(CheckLinkerFlag)
     check_linker_flag(CXX -fuse-ld=gold COTERIE_HAS_GOLD)
     if(COTERIE_HAS_GOLD AND NOT CMAKE_CROSSCOMPILING)

@@ -99,3 +99,25 @@ check_platform() {
 
 # What ./dev check full runs: 32 bits with an unsigned char, and the portable POSIX paths.
 sample_platforms() { test_on_qemu armhf arm-linux-gnueabihf "every_header runs" && check_platform posix; }
+
+# test_as_cxx20 <compiler> <regular expression for tests of the quick tier> <their target>...
+test_as_cxx20() {
+    local folder=build/floor-$1
+    local run=(ctest --test-dir "$folder" --no-tests=error --output-on-failure -j 2)
+    cmake --preset floor -B "$folder" "-DCMAKE_CXX_COMPILER=$1" || return
+    cmake --build "$folder" --target "${@:3}" platforms_slow_tests same_results_plain || return
+    "${run[@]}" --label-regex '^quick$' --tests-regex "$2" || return
+    report_skips "$folder"
+    "${run[@]}" --tests-regex '^(platforms\.seeded_runs|same_results\.plain)' || return
+    COTERIE_COMPILER=$1 python3 tests/support/run_unittest.py tests/consumers/programs_test.py Programs.test_include_cxx20
+}
+
+# The oldest supported compilers. g++ 11 is promised for six modules.
+check_floor() {
+    local status=0
+    need check g++-11:g++-11 g++-12:g++-12 clang-16:clang++-16
+    test_as_cxx20 g++-11 '^(core|id|causality|crdt|quorum|retry)\.' {core,id,causality,crdt,quorum,retry}_tests || status=1
+    test_as_cxx20 g++-12 . quick_tests || status=1
+    test_as_cxx20 clang++-16 . quick_tests || status=1
+    return "$status"
+}

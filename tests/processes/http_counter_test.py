@@ -273,6 +273,12 @@ class HttpCounter(unittest.TestCase):
         self.assertGreater(outcomes["add 504"], 0)
         self.assertEqual(self.cluster.end(signal.SIGTERM, *NAMES), [(0, "")] * len(NAMES))
 
+    def test_counts_on_every_node(self) -> None:
+        self.start(*NAMES)
+        clients = Clients(self.cluster)
+        self.cleanup.callback(clients.stop)
+        self.assert_progress(clients)
+
     def test_stops_at_once_after_its_start(self) -> None:
         for by in (signal.SIGINT, signal.SIGTERM):
             self.cluster.start("a")
