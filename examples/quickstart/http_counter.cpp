@@ -2,7 +2,7 @@
 // Three processes share a counter by Raft, and serve it from the threads of
 // cpp-httplib. This program also needs Asio. Start each node in its own terminal:
 //
-//   g++ -std=c++23 -DASIO_STANDALONE -I include examples/quickstart/http_counter.cpp
+//   g++ -std=c++20 -DASIO_STANDALONE -I include examples/quickstart/http_counter.cpp
 //       -o http_counter -pthread $(pkg-config --cflags --libs cpp-httplib)
 //   ./http_counter a 8001 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003
 //   ./http_counter b 8002 127.0.0.1:7002 127.0.0.1:7001 127.0.0.1:7003

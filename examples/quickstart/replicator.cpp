@@ -2,7 +2,7 @@
 // Three processes count words in a CRDT that survives restarts. This program also
 // needs Asio. Start each node in its own terminal, and type words into any of them:
 //
-//   g++ -std=c++23 -DASIO_STANDALONE -I include examples/quickstart/replicator.cpp
+//   g++ -std=c++20 -DASIO_STANDALONE -I include examples/quickstart/replicator.cpp
 //       -o replicator -pthread
 //   ./replicator a 127.0.0.1:7001 127.0.0.1:7002 127.0.0.1:7003
 //   ./replicator b 127.0.0.1:7002 127.0.0.1:7001 127.0.0.1:7003

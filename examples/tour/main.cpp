@@ -179,7 +179,7 @@ std::string command_of(const std::string& program) {
 
 void print_opening(std::string_view command) {
     print_title("A tour of coterie");
-    fmt::print(R"(coterie is a header-only C++23 library of distributed-systems primitives: ids,
+    fmt::print(R"(coterie is a header-only C++20 library of distributed-systems primitives: ids,
 logical clocks, CRDTs, quorums and retries. On these it builds Raft, SWIM,
 replication and locks. You inject time, randomness and I/O, so the same code
 runs on real sockets and in a deterministic simulation.
@@ -194,7 +194,7 @@ To run one chapter alone:
 void print_closing(std::string_view command, const std::vector<std::string>& diagrams) {
     print_title("What to try next");
     fmt::print(R"(Compile a small program, then change it. From the root of the repository:
-  g++ -std=c++23 -I include examples/quickstart/crdt.cpp -o build/my_cart
+  g++ -std=c++20 -I include examples/quickstart/crdt.cpp -o build/my_cart
   build/my_cart
 
 Use the other commands, also from the root:
