@@ -82,7 +82,8 @@
 #include <cstdlib>
 
 // <coterie/core/detail/platform.hpp>
-#if !defined(__cpp_concepts) || __cpp_concepts < 201907L
+#if !defined(__cpp_concepts) || __cpp_concepts < 201907L || \
+    (defined(__GNUC__) && __cplusplus < 202002L) || (defined(__clang__) && __clang_major__ < 16)
 #error \
     "coterie needs C++20. Compile with -std=c++20 or later, by g++ 11 or later, or by clang 16 or later."
 
@@ -101,15 +102,41 @@
 #define COTERIE_DETAIL_SHARED_ABI v0
 #endif
 
+#if defined(__cpp_lib_constexpr_vector) && __cpp_lib_constexpr_string >= 201907L
+#define COTERIE_DETAIL_CONSTEXPR constexpr
+#define COTERIE_DETAIL_CONSTEXPR_CONTAINERS 1
+#else
+#define COTERIE_DETAIL_CONSTEXPR inline
+#define COTERIE_DETAIL_CONSTEXPR_CONTAINERS 0
+#endif
+
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 12
+#define COTERIE_DETAIL_SHUFFLE(a, b, ...) __builtin_shuffle(a, b, decltype(+(a)){__VA_ARGS__})
+#else
+#define COTERIE_DETAIL_SHUFFLE(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
+#endif
+
+#if defined(__clang__) && __clang_major__ < 17
+#define COTERIE_DETAIL_AGGREGATE_GUIDES 1
+#else
+#define COTERIE_DETAIL_AGGREGATE_GUIDES 0
+#endif
+
 #ifdef COTERIE_SEPARATE_COMPILATION
 #define COTERIE_DETAIL_DECL
 #else
 #define COTERIE_DETAIL_DECL inline
 #endif
-#if defined(COTERIE_SEPARATE_COMPILATION) && !defined(COTERIE_IMPLEMENTATION)
+#if defined(COTERIE_SEPARATE_COMPILATION) && !defined(COTERIE_DETAIL_COMPILED_UNIT)
 #define COTERIE_DETAIL_DEFINITIONS 0
 #else
 #define COTERIE_DETAIL_DEFINITIONS 1
+#endif
+
+#if defined(__GNUC__) && defined(__OPTIMIZE__)
+#define COTERIE_DETAIL_ALWAYS_INLINE gnu::always_inline
+#else
+#define COTERIE_DETAIL_ALWAYS_INLINE
 #endif
 
 #if defined(__linux__) && !defined(COTERIE_PORTABLE_POSIX)
@@ -198,6 +225,14 @@ inline assert_handler set_assert_handler(assert_handler handler) noexcept {
 #include <type_traits>
 #include <utility>
 
+#ifdef __GNUC__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wfloat-conversion"
+#pragma GCC diagnostic ignored "-Wsign-compare"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#endif
+
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct unexpect_t {
@@ -270,6 +305,7 @@ protected:
 template <class E>
 class bad_expected_access : public bad_expected_access<void> {
 public:
+
     explicit bad_expected_access(E cause) : error_(std::move(cause)) {}
 
     [[nodiscard]] E& error() & noexcept { return error_; }
@@ -289,9 +325,9 @@ template <class E>
 inline constexpr bool is_unexpected_type<unexpected<E>> = true;
 
 template <class E>
-[[noreturn]] void throw_bad_access([[maybe_unused]] E error) {
+[[noreturn]] void throw_bad_access([[maybe_unused]] E&& error) {
 #ifdef __cpp_exceptions
-    throw bad_expected_access<E>(std::move(error));
+    throw bad_expected_access<std::remove_cvref_t<E>>(std::forward<E>(error));
 #else
     std::abort();
 #endif
@@ -300,6 +336,10 @@ template <class E>
 }
 
 }
+
+#ifdef __GNUC__
+#pragma GCC diagnostic pop
+#endif
 #endif
 
 // <coterie/core/detail/expected_stand_in.hpp>
@@ -310,6 +350,18 @@ template <class E>
 #include <tuple>
 #include <type_traits>
 #include <utility>
+
+#ifdef __GNUC__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wfloat-conversion"
+#pragma GCC diagnostic ignored "-Wsign-compare"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#ifndef __clang__
+
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+#endif
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -349,6 +401,12 @@ concept both_move_safely =
 template <class T, class E>
 concept one_moves_safely =
     std::is_nothrow_move_constructible_v<T> || std::is_nothrow_move_constructible_v<E>;
+template <class T, class E>
+concept both_swap =
+    both_move<T, E> && one_moves_safely<T, E> && std::is_swappable_v<T> && std::is_swappable_v<E>;
+template <class T, class E>
+concept both_swap_safely =
+    both_move_safely<T, E> && std::is_nothrow_swappable_v<T> && std::is_nothrow_swappable_v<E>;
 
 template <class From, class Result, class T, class Plain = std::remove_cvref_t<From>>
 concept value_for =
@@ -357,13 +415,26 @@ concept value_for =
     !(std::is_same_v<std::remove_cv_t<T>, bool> && is_expected_type<Plain>) &&
     std::is_constructible_v<T, From>;
 
+template <class Part, class Whole>
+concept holds_whole =
+    std::is_constructible_v<Part, Whole> || std::is_constructible_v<Part, Whole&> ||
+    std::is_constructible_v<Part, const Whole> || std::is_constructible_v<Part, const Whole&>;
+
 template <class Other, class U, class G, class T, class E>
 concept converts_by_parts =
     !std::is_same_v<Other, expected<T, E>> &&
     std::is_void_v<T> == std::is_void_v<typename Other::value_type> &&
     std::is_constructible_v<value_slot<T>, U> && std::is_constructible_v<E, G> &&
-    (std::is_same_v<std::remove_cv_t<T>, bool> || !std::is_constructible_v<T, Other>) &&
-    !std::is_constructible_v<E, Other>;
+    (std::is_same_v<std::remove_cv_t<T>, bool> || !holds_whole<T, Other>) && !holds_whole<E, Other>;
+
+template <class Member>
+struct member_backup {
+    Member saved;
+    Member* place;
+    constexpr ~member_backup() {
+        if (place != nullptr) std::construct_at(place, std::move(saved));
+    }
+};
 
 template <class New, class Old, class From>
 constexpr void switch_member(New& fresh, Old& old, From&& from) {
@@ -374,18 +445,24 @@ constexpr void switch_member(New& fresh, Old& old, From&& from) {
         New made(std::forward<From>(from));
         detail::switch_member(fresh, old, std::move(made));
     } else {
-        struct backup {
-            Old saved;
-            Old* place;
-            constexpr ~backup() {
-                if (place != nullptr) std::construct_at(place, std::move(saved));
-            }
-        } undo{std::move(old), std::addressof(old)};
+        member_backup<Old> undo{std::move(old), std::addressof(old)};
         old.~Old();
         std::construct_at(std::addressof(fresh), std::forward<From>(from));
         undo.place = nullptr;
     }
 }
+
+template <class Safe, class Risky>
+constexpr void trade_members(Safe& safe, Safe& safe_to, Risky& risky, Risky& risky_to) {
+    member_backup<Safe> undo{std::move(safe), std::addressof(safe)};
+    std::destroy_at(std::addressof(safe));
+    std::construct_at(std::addressof(risky_to), std::move(risky));
+    std::destroy_at(std::addressof(risky));
+    undo.place = std::addressof(safe_to);
+}
+
+struct value_from_call {};
+struct error_from_call {};
 
 }
 
@@ -505,8 +582,14 @@ public:
     template <class G>
         requires std::is_constructible_v<E, G> && std::is_assignable_v<E&, G> &&
                  (std::is_nothrow_constructible_v<E, G> || detail::one_moves_safely<slot, E>)
-    constexpr expected& operator=(unexpected<G> failure) {
+    constexpr expected& operator=(unexpected<G>&& failure) {
         return assign_error(std::move(failure).error());
+    }
+    template <class G>
+        requires std::is_constructible_v<E, const G&> && std::is_assignable_v<E&, const G&> &&
+                 (std::is_nothrow_constructible_v<E, const G&> || detail::one_moves_safely<slot, E>)
+    constexpr expected& operator=(const unexpected<G>& failure) {
+        return assign_error(failure.error());
     }
 
     template <class... Args>
@@ -520,15 +603,31 @@ public:
     template <class U, class... Args>
         requires std::is_nothrow_constructible_v<slot, std::initializer_list<U>&, Args...>
     constexpr lvalue emplace(std::initializer_list<U> list, Args&&... args) noexcept {
-        return emplace<std::initializer_list<U>&>(list, std::forward<Args>(args)...);
+        destroy();
+        std::construct_at(std::addressof(value_), list, std::forward<Args>(args)...);
+        has_value_ = true;
+        return value_;
     }
 
-    constexpr void swap(expected& other) noexcept(std::is_nothrow_move_assignable_v<expected>) {
-        std::swap(*this, other);
+    constexpr void swap(expected& other) noexcept(detail::both_swap_safely<slot, E>)
+        requires(!std::is_const_v<T>) && detail::both_swap<slot, E>
+    {
+        using std::swap;
+        expected& good = has_value_ ? *this : other;
+        expected& bad = has_value_ ? other : *this;
+        if (bad.has_value_) {
+            swap(value_, other.value_);
+        } else if (!good.has_value_) {
+            swap(error_, other.error_);
+        } else if constexpr (std::is_nothrow_move_constructible_v<E>) {
+            detail::trade_members(bad.error_, good.error_, good.value_, bad.value_);
+        } else {
+            detail::trade_members(good.value_, bad.value_, bad.error_, good.error_);
+        }
+        swap(has_value_, other.has_value_);
     }
-    friend constexpr void swap(expected& a,
-                               expected& b) noexcept(std::is_nothrow_move_assignable_v<expected>)
-        requires detail::both_move<slot, E>
+    friend constexpr void swap(expected& a, expected& b) noexcept(detail::both_swap_safely<slot, E>)
+        requires(!std::is_const_v<T>) && detail::both_swap<slot, E>
     {
         a.swap(b);
     }
@@ -536,8 +635,16 @@ public:
     [[nodiscard]] constexpr bool has_value() const noexcept { return has_value_; }
     constexpr explicit operator bool() const noexcept { return has_value_; }
 
-    constexpr T* operator->() noexcept { return std::addressof(value_); }
-    constexpr const T* operator->() const noexcept { return std::addressof(value_); }
+    constexpr T* operator->() noexcept
+        requires(!std::is_void_v<T>)
+    {
+        return std::addressof(value_);
+    }
+    constexpr const T* operator->() const noexcept
+        requires(!std::is_void_v<T>)
+    {
+        return std::addressof(value_);
+    }
 
     constexpr lvalue operator*() & noexcept { return static_cast<lvalue>(value_); }
     constexpr const_lvalue operator*() const& noexcept { return static_cast<const_lvalue>(value_); }
@@ -547,7 +654,7 @@ public:
     }
 
     constexpr lvalue value() & {
-        if (!has_value_) detail::throw_bad_access(error_);
+        if (!has_value_) detail::throw_bad_access(std::as_const(error_));
         return static_cast<lvalue>(value_);
     }
     constexpr const_lvalue value() const& {
@@ -566,10 +673,12 @@ public:
     [[nodiscard]] constexpr const E&& error() const&& noexcept { return std::move(error_); }
 
     template <class U = slot>
+        requires(!std::is_void_v<T>)
     [[nodiscard]] constexpr slot value_or(U&& other) const& {
         return has_value_ ? value_ : static_cast<slot>(std::forward<U>(other));
     }
     template <class U = slot>
+        requires(!std::is_void_v<T>)
     [[nodiscard]] constexpr slot value_or(U&& other) && {
         return has_value_ ? std::move(value_) : static_cast<slot>(std::forward<U>(other));
     }
@@ -670,6 +779,13 @@ private:
     template <class, class>
     friend class expected;
 
+    template <class Make>
+    constexpr expected(detail::value_from_call  , Make make)
+        : value_(make()), has_value_(true) {}
+    template <class Make>
+    constexpr expected(detail::error_from_call  , Make make)
+        : error_(make()), has_value_(false) {}
+
     template <class Other>
     constexpr void construct_from(Other&& other) {
         if (has_value_)
@@ -723,11 +839,15 @@ private:
 
     template <class Self, class F>
     static constexpr auto and_then_of(Self&& self, F&& f) {
+        static_assert(std::is_same_v<typename after_value<Self, F>::error_type, E>,
+                      "the function of and_then must return an expected with the same error type");
         if (self.has_value_) return call_with_value(std::forward<Self>(self), std::forward<F>(f));
         return after_value<Self, F>(unexpect, std::forward<Self>(self).error_);
     }
     template <class Self, class F>
     static constexpr auto or_else_of(Self&& self, F&& f) {
+        static_assert(std::is_same_v<typename after_error<Self, F>::value_type, T>,
+                      "the function of or_else must return an expected with the same value type");
         if (!self.has_value_) return call_with_error(std::forward<Self>(self), std::forward<F>(f));
         return after_error<Self, F>(std::in_place, std::forward<Self>(self).value_);
     }
@@ -739,15 +859,18 @@ private:
             call_with_value(std::forward<Self>(self), std::forward<F>(f));
             return result();
         } else {
-            return result(std::in_place,
-                          call_with_value(std::forward<Self>(self), std::forward<F>(f)));
+            return result(detail::value_from_call{}, [&] {
+                return call_with_value(std::forward<Self>(self), std::forward<F>(f));
+            });
         }
     }
     template <class Self, class F>
     static constexpr auto transform_error_of(Self&& self, F&& f) {
         using result = expected<T, after_error<Self, F>>;
         if (self.has_value_) return result(std::in_place, std::forward<Self>(self).value_);
-        return result(unexpect, call_with_error(std::forward<Self>(self), std::forward<F>(f)));
+        return result(detail::error_from_call{}, [&] {
+            return call_with_error(std::forward<Self>(self), std::forward<F>(f));
+        });
     }
 
     union {
@@ -758,6 +881,10 @@ private:
 };
 
 }
+
+#ifdef __GNUC__
+#pragma GCC diagnostic pop
+#endif
 #endif
 
 // <coterie/core/expected.hpp>
@@ -1570,8 +1697,8 @@ struct dot {
         coterie::detail::append_decimal(out, counter);
     }
 
-    friend constexpr auto operator<=>(const dot&, const dot&) = default;
-    friend constexpr bool operator==(const dot&, const dot&) = default;
+    friend auto operator<=>(const dot&, const dot&) = default;
+    friend bool operator==(const dot&, const dot&) = default;
 };
 
 }
@@ -2036,7 +2163,7 @@ public:
 
     constexpr std::size_t reservable(std::size_t number, std::size_t size) noexcept;
 
-    constexpr std::vector<std::uint64_t> varint_column();
+    COTERIE_DETAIL_CONSTEXPR std::vector<std::uint64_t> varint_column();
 
     template <detail::wire_word T>
     constexpr std::vector<T> fixed_column();
@@ -2405,9 +2532,9 @@ class writer {
 public:
     explicit constexpr writer(std::vector<std::byte>& out) noexcept : out_(&out) {}
 
-    constexpr void varint(std::uint64_t value);
+    COTERIE_DETAIL_CONSTEXPR void varint(std::uint64_t value);
 
-    constexpr void svarint(std::int64_t value);
+    COTERIE_DETAIL_CONSTEXPR void svarint(std::int64_t value);
 
     template <detail::wire_word T>
     constexpr void fixed(T value);
@@ -2416,20 +2543,23 @@ public:
 
     constexpr void version(std::uint8_t number) { fixed(number); }
 
-    constexpr void raw(std::span<const std::byte> bytes);
+    COTERIE_DETAIL_CONSTEXPR void raw(std::span<const std::byte> bytes);
 
-    constexpr void bytes(std::span<const std::byte> bytes);
+    COTERIE_DETAIL_CONSTEXPR void bytes(std::span<const std::byte> bytes);
 
-    constexpr void string(std::string_view text);
+    COTERIE_DETAIL_CONSTEXPR void string(std::string_view text);
 
-    constexpr void varint_column(std::span<const std::uint64_t> values);
+    COTERIE_DETAIL_CONSTEXPR void varint_column(std::span<const std::uint64_t> values);
 
     template <detail::wire_word T>
     constexpr void fixed_column(std::span<const T> values);
 
-    [[nodiscard]] constexpr std::size_t size() const noexcept { return out_->size(); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t size() const noexcept {
+        return out_->size();
+    }
 
-    [[nodiscard]] constexpr std::span<const std::byte> written_since(std::size_t offset) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::span<const std::byte> written_since(
+        std::size_t offset) const {
         COTERIE_ASSERT(offset <= out_->size());
         return std::span<const std::byte>(*out_).subspan(offset);
     }
@@ -2465,14 +2595,14 @@ private:
 
 }
 
-constexpr void writer::varint(std::uint64_t value) {
+COTERIE_DETAIL_CONSTEXPR void writer::varint(std::uint64_t value) {
     if (value < 0x80) return out_->push_back(static_cast<std::byte>(value));
     detail::number_run<10> run;
     run.varint(value);
     raw(run.bytes());
 }
 
-constexpr void writer::svarint(std::int64_t value) {
+COTERIE_DETAIL_CONSTEXPR void writer::svarint(std::int64_t value) {
     const auto bits = static_cast<std::uint64_t>(value);
     varint(bits << 1 ^ (value < 0 ? ~std::uint64_t{0} : 0));
 }
@@ -2484,16 +2614,16 @@ constexpr void writer::fixed(T value) {
     raw(word);
 }
 
-constexpr void writer::raw(std::span<const std::byte> bytes) {
-    out_->insert(out_->end(), bytes.begin(), bytes.end());
+COTERIE_DETAIL_CONSTEXPR void writer::raw(std::span<const std::byte> bytes) {
+    out_->insert(out_->end(), bytes.data(), bytes.data() + bytes.size());
 }
 
-constexpr void writer::bytes(std::span<const std::byte> bytes) {
+COTERIE_DETAIL_CONSTEXPR void writer::bytes(std::span<const std::byte> bytes) {
     varint(bytes.size());
     raw(bytes);
 }
 
-constexpr void writer::string(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR void writer::string(std::string_view text) {
     varint(text.size());
     if (std::is_constant_evaluated()) {
         for (const char c : text) out_->push_back(static_cast<std::byte>(c));
@@ -2502,7 +2632,7 @@ constexpr void writer::string(std::string_view text) {
     }
 }
 
-constexpr void writer::varint_column(std::span<const std::uint64_t> values) {
+COTERIE_DETAIL_CONSTEXPR void writer::varint_column(std::span<const std::uint64_t> values) {
     varint(values.size());
     for (const std::uint64_t value : values) varint(value);
 }
@@ -2668,7 +2798,7 @@ struct codec<nothing> {
 
 template <>
 struct codec<std::string> {
-    static constexpr void encode(writer& w, const std::string& x) { w.string(x); }
+    static COTERIE_DETAIL_CONSTEXPR void encode(writer& w, const std::string& x) { w.string(x); }
     static expected<std::string, decode_error> decode(reader& r) {
         const std::string_view text = r.string();
         if (!r.count_memory(text.size() + 1, 1)) return unexpected(r.error());
@@ -2766,7 +2896,7 @@ struct codec<T> {
     }
 };
 
-constexpr std::vector<std::uint64_t> reader::varint_column() {
+COTERIE_DETAIL_CONSTEXPR std::vector<std::uint64_t> reader::varint_column() {
     return value<std::vector<std::uint64_t>>();
 }
 
@@ -3153,44 +3283,18 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
         return v;
     }
 };
+#include <atomic>
 
 // <coterie/core/detail/copy_on_write.hpp>
-#if !defined(__GNUC__) && !defined(__clang__)
-#include <atomic>
-#endif
-
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-class owner_count {
-public:
-#if defined(__GNUC__) || defined(__clang__)
-    void add() noexcept { __atomic_fetch_add(&n_, 1, __ATOMIC_RELAXED); }
-    [[nodiscard]] bool remove_last() noexcept {
-        return __atomic_sub_fetch(&n_, 1, __ATOMIC_ACQ_REL) == 0;
-    }
-    [[nodiscard]] bool is_one() const noexcept {
-        return __atomic_load_n(&n_, __ATOMIC_ACQUIRE) == 1;
-    }
-
-private:
-    std::size_t n_ = 1;
-#else
-    void add() noexcept { ++n_; }
-    [[nodiscard]] bool remove_last() noexcept { return --n_ == 0; }
-    [[nodiscard]] bool is_one() const noexcept { return n_ == 1; }
-
-private:
-    std::atomic<std::size_t> n_ = 1;
-#endif
-};
 
 template <class T>
 class copy_on_write {
 public:
     copy_on_write() = default;
-    explicit copy_on_write(T&& x) : node_(new node{std::move(x), {}}) {}
+    explicit copy_on_write(T&& x) : node_(new node{std::move(x)}) {}
     copy_on_write(const copy_on_write& other)
-        : node_(other.has_value() ? new node{other.node_->value, {}} : nullptr) {}
+        : node_(other.has_value() ? new node{other.node_->value} : nullptr) {}
     copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
     copy_on_write& operator=(const copy_on_write& other) {
         if (this != &other) *this = copy_on_write(other);
@@ -3207,13 +3311,15 @@ public:
     [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
 
     [[nodiscard]] copy_on_write share() const noexcept {
-        node_->owners.add();
+        node_->owners.fetch_add(1, std::memory_order_relaxed);
         copy_on_write other;
         other.node_ = node_;
         return other;
     }
 
-    [[nodiscard]] bool is_shared() const noexcept { return has_value() && !node_->owners.is_one(); }
+    [[nodiscard]] bool is_shared() const noexcept {
+        return has_value() && node_->owners.load(std::memory_order_acquire) != 1;
+    }
     [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
         return has_value() && node_ == other.node_;
     }
@@ -3221,7 +3327,7 @@ public:
     [[nodiscard]] const T& read() const noexcept { return node_->value; }
 
     [[nodiscard]] T& edit() {
-        if (!node_->owners.is_one()) *this = copy_on_write(*this);
+        if (is_shared()) *this = copy_on_write(*this);
         return node_->value;
     }
 
@@ -3232,11 +3338,11 @@ public:
 private:
     struct node {
         T value;
-        owner_count owners;
+        std::atomic<std::size_t> owners = 1;
     };
 
     static void release(node* n) noexcept {
-        if (n != nullptr && n->owners.remove_last()) destroy(n);
+        if (n != nullptr && n->owners.fetch_sub(1, std::memory_order_acq_rel) == 1) destroy(n);
     }
 
     [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
@@ -3862,7 +3968,6 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
         return r.result(std::move(x));
     }
 };
-#include <atomic>
 #include <ratio>
 
 // <coterie/causality/hybrid_timestamp.hpp>
@@ -3899,7 +4004,7 @@ public:
         std::span<const std::byte, 8> bytes) noexcept;
 
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
     [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse(
         std::string_view text) noexcept;
@@ -3994,7 +4099,9 @@ constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
     return hybrid_timestamp(physical << 16 | logical);
 }
 
-constexpr std::string hybrid_timestamp::to_string() const { return coterie::to_string(*this); }
+COTERIE_DETAIL_CONSTEXPR std::string hybrid_timestamp::to_string() const {
+    return coterie::to_string(*this);
+}
 
 }
 
@@ -4555,7 +4662,7 @@ struct lamport_timestamp {
     std::uint64_t time = 0;
     Replica replica{};
 
-    friend constexpr auto operator<=>(const lamport_timestamp&, const lamport_timestamp&) = default;
+    friend auto operator<=>(const lamport_timestamp&, const lamport_timestamp&) = default;
 };
 
 }
@@ -4886,6 +4993,33 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
 // <coterie/core/callback.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
+namespace detail {
+
+template <class F>
+struct stored_inside {
+    static void move(std::byte* to, std::byte* from) noexcept {
+        ::new (static_cast<void*>(to)) F(std::move(*std::launder(reinterpret_cast<F*>(from))));
+        destroy(from);
+    }
+    static void destroy(std::byte* at) noexcept { std::launder(reinterpret_cast<F*>(at))->~F(); }
+};
+
+template <std::size_t Size>
+struct stored_bytes {
+    static void move(std::byte* to, std::byte* from) noexcept { std::memcpy(to, from, Size); }
+    static void destroy(std::byte*  ) noexcept {}
+};
+template <class F>
+    requires std::is_trivially_copyable_v<F>
+struct stored_inside<F> : stored_bytes<std::is_empty_v<F> ? 0 : sizeof(F)> {};
+
+template <class F>
+void delete_stored(std::byte* at) noexcept {
+    delete *std::launder(reinterpret_cast<F**>(at));
+}
+
+}
+
 template <class Signature>
 class callback;
 
@@ -4948,33 +5082,21 @@ private:
     static constexpr bool fits = sizeof(F) <= capacity && alignof(F) <= alignof(void*) &&
                                  std::is_nothrow_move_constructible_v<F>;
 
-    template <class F>
-    static F& at(std::byte* storage) noexcept {
-        return *std::launder(reinterpret_cast<F*>(storage));
+    template <class Held, bool IsOutside>
+    static Result call(std::byte* storage, Arguments&&... arguments) {
+        Held& held = *std::launder(reinterpret_cast<Held*>(storage));
+        if constexpr (IsOutside)
+            return static_cast<Result>((*held)(std::forward<Arguments>(arguments)...));
+        else
+            return static_cast<Result>(held(std::forward<Arguments>(arguments)...));
     }
 
     template <class F>
-    static constexpr actions inside = {
-        [](std::byte* s, Arguments&&... arguments) -> Result {
-            return static_cast<Result>(at<F>(s)(std::forward<Arguments>(arguments)...));
-        },
-        [](std::byte* to, std::byte* from) noexcept {
-            ::new (static_cast<void*>(to)) F(std::move(at<F>(from)));
-            at<F>(from).~F();
-        },
-        [](std::byte* s) noexcept { at<F>(s).~F(); },
-    };
-
+    static constexpr actions inside = {call<F, false>, detail::stored_inside<F>::move,
+                                       detail::stored_inside<F>::destroy};
     template <class F>
-    static constexpr actions outside = {
-        [](std::byte* s, Arguments&&... arguments) -> Result {
-            return static_cast<Result>((*at<F*>(s))(std::forward<Arguments>(arguments)...));
-        },
-        [](std::byte* to, std::byte* from) noexcept {
-            ::new (static_cast<void*>(to)) F*(at<F*>(from));
-        },
-        [](std::byte* s) noexcept { delete at<F*>(s); },
-    };
+    static constexpr actions outside = {call<F*, true>, detail::stored_inside<F*>::move,
+                                        detail::delete_stored<F>};
 
     alignas(void*) std::byte storage_[capacity];
     const actions* actions_ = nullptr;
@@ -5008,27 +5130,32 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 
 namespace detail {
 
-consteval std::array<std::array<std::uint32_t, 256>, 8> make_crc32c_tables() {
-    std::array<std::array<std::uint32_t, 256>, 8> tables{};
+struct crc32c_lookup {
+    std::uint32_t tables[8][256];
+};
+
+consteval crc32c_lookup make_crc32c_tables() {
+    crc32c_lookup made{};
+    auto& tables = made.tables;
     for (std::uint32_t byte = 0; byte < 256; ++byte) {
         std::uint32_t sum = byte;
         for (int bit = 0; bit < 8; ++bit) sum = sum >> 1 ^ ((sum & 1) != 0 ? 0x82F63B78U : 0U);
         tables[0][byte] = sum;
     }
-    for (std::size_t k = 1; k < tables.size(); ++k) {
+    for (std::size_t k = 1; k < 8; ++k) {
         for (std::size_t byte = 0; byte < 256; ++byte) {
             const std::uint32_t before = tables[k - 1][byte];
             tables[k][byte] = before >> 8 ^ tables[0][before & 0xFF];
         }
     }
-    return tables;
+    return made;
 }
 
 inline constexpr auto crc32c_tables = make_crc32c_tables();
 
 constexpr std::uint32_t crc32c_portable(std::span<const std::byte> bytes,
                                         std::uint32_t before) noexcept {
-    const auto& tables = crc32c_tables;
+    const auto& tables = crc32c_tables.tables;
     std::uint32_t sum = ~before;
     while (bytes.size() >= 8) {
         const std::uint64_t word = load<std::uint64_t, std::endian::little>(bytes.data()) ^ sum;
@@ -5748,8 +5875,8 @@ COTERIE_DETAIL_INLINE void chacha20_swap(Vector& a, Vector& b,
                                          std::index_sequence<Lane...>) noexcept {
     constexpr std::size_t lanes = sizeof...(Lane);
     const Vector low =
-        __builtin_shufflevector(a, b, ((Lane & Step) == 0 ? Lane : lanes + Lane - Step)...);
-    b = __builtin_shufflevector(a, b, ((Lane & Step) == 0 ? Lane + Step : lanes + Lane)...);
+        COTERIE_DETAIL_SHUFFLE(a, b, ((Lane & Step) == 0 ? Lane : lanes + Lane - Step)...);
+    b = COTERIE_DETAIL_SHUFFLE(a, b, ((Lane & Step) == 0 ? Lane + Step : lanes + Lane)...);
     a = low;
 }
 
@@ -6502,7 +6629,7 @@ constexpr std::size_t columns(std::string_view text) {
     return count;
 }
 
-constexpr std::string clipped(std::string_view text, std::size_t most) {
+COTERIE_DETAIL_CONSTEXPR std::string clipped(std::string_view text, std::size_t most) {
     std::string out;
     const bool is_cut = columns(text) > most;
     std::size_t left = is_cut ? most - 1 : most;
@@ -6511,7 +6638,8 @@ constexpr std::string clipped(std::string_view text, std::size_t most) {
         if (width <= left) out.append(bytes);
         left = width <= left ? left - width : 0;
     });
-    return is_cut ? out + "\xE2\x80\xA6" : out;
+    if (is_cut) out.append("\xE2\x80\xA6");
+    return out;
 }
 
 constexpr void append_xml(std::string& out, std::string_view text) {
@@ -6526,7 +6654,7 @@ constexpr void append_xml(std::string& out, std::string_view text) {
     });
 }
 
-constexpr void append_json(std::string& out, std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR void append_json(std::string& out, std::string_view text) {
     out.push_back('"');
     for_each_printable(text, [&out](char32_t, std::string_view bytes) {
         for (const char c : bytes) {
@@ -6537,7 +6665,7 @@ constexpr void append_json(std::string& out, std::string_view text) {
     out.push_back('"');
 }
 
-constexpr void pad_to(std::string& out, std::size_t start, std::size_t width) {
+COTERIE_DETAIL_CONSTEXPR void pad_to(std::string& out, std::size_t start, std::size_t width) {
     const std::size_t has = columns(std::string_view(out).substr(start));
     if (has < width) out.append(width - has, ' ');
 }
@@ -6942,7 +7070,7 @@ constexpr bool is_bare_value(std::string_view text) noexcept {
     return !text.empty();
 }
 
-constexpr void append_value(std::string& out, std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR void append_value(std::string& out, std::string_view text) {
     if (is_bare_value(text)) {
         out.append(text);
     } else {
@@ -7950,10 +8078,7 @@ private:
     };
 
     [[nodiscard]] bool is_anybody_behind() const noexcept {
-        for (const peer& p : peers_) {
-            if (p.is_behind(next_)) return true;
-        }
-        return false;
+        return std::ranges::any_of(peers_, [this](const peer& p) { return p.is_behind(next_); });
     }
 
     [[nodiscard]] steady_time after_interval(steady_time now) const noexcept {
@@ -8601,8 +8726,8 @@ template <class Replica>
 struct quota_move {
     Replica from{};
     Replica to{};
-    friend constexpr auto operator<=>(const quota_move&, const quota_move&) = default;
-    friend constexpr bool operator==(const quota_move&, const quota_move&) = default;
+    friend auto operator<=>(const quota_move&, const quota_move&) = default;
+    friend bool operator==(const quota_move&, const quota_move&) = default;
 };
 
 }
@@ -9455,6 +9580,80 @@ struct codec<Register> {
 
 }
 
+// <coterie/core/detail/constant_default.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
+
+template <class T>
+constexpr bool make_default() {
+    [[maybe_unused]] const T x = T();
+    return true;
+}
+
+template <class T>
+concept makes_constant_default = std::is_default_constructible_v<T> && requires {
+    typename std::bool_constant<detail::make_default<T>()>;
+};
+
+template <class T>
+consteval bool is_constant_elsewhere();
+
+consteval bool has_constant_parts(const void*  ) { return false; }
+template <class Char>
+consteval bool has_constant_parts(const std::basic_string<Char>*  ) {
+    return true;
+}
+template <class T>
+consteval bool has_constant_parts(const std::vector<T>*  ) {
+    return true;
+}
+template <class T>
+consteval bool has_constant_parts(const std::optional<T>*  ) {
+    return true;
+}
+template <template <class...> class Variant, class First, class... Rest>
+    requires requires(const Variant<First, Rest...>& x) { x.valueless_by_exception(); }
+consteval bool has_constant_parts(const Variant<First, Rest...>*  ) {
+    return is_constant_elsewhere<First>();
+}
+template <template <class...> class Tuple, class... T>
+    requires(std::tuple_size<Tuple<T...>>::value == sizeof...(T))
+consteval bool has_constant_parts(const Tuple<T...>*  ) {
+    return (is_constant_elsewhere<T>() && ...);
+}
+template <template <class, std::size_t> class Array, class T, std::size_t Size>
+    requires(std::tuple_size<Array<T, Size>>::value == Size)
+consteval bool has_constant_parts(const Array<T, Size>*  ) {
+    return is_constant_elsewhere<T>();
+}
+
+struct field_type_check {
+    template <class... Field>
+    auto operator()(const Field&...  ) const {
+        return std::bool_constant<(is_constant_elsewhere<Field>() && ...) &&
+                                  !(makes_constant_default<Field> && ...)>();
+    }
+};
+
+template <class T>
+consteval bool is_constant_elsewhere() {
+    if constexpr (makes_constant_default<T>) {
+        return true;
+    } else if constexpr (makes_constant_default<std::string> ||
+                         requires { requires !T::has_constant_defaults; }) {
+        return false;
+    } else if constexpr (requires(const T& x) { x.coterie_fields(); }) {
+        return std::is_aggregate_v<T> &&
+               decltype(std::declval<const T&>().coterie_fields()(field_type_check()))::value;
+    } else {
+        return detail::has_constant_parts(static_cast<const T*>(nullptr));
+    }
+}
+
+}
+
 // <coterie/core/detail/standard_codecs.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
@@ -9533,20 +9732,6 @@ struct default_codec<Time<Clock, Duration>> {
     }
 };
 
-inline void write_sorted(writer& w, std::span<const std::byte> bytes,
-                         std::span<const std::size_t> ends) {
-    using part = std::span<const std::byte>;
-    if (ends.empty()) return;
-    std::vector<part> parts(ends.size());
-    for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
-        parts[i] = bytes.subspan(begin, ends[i] - begin);
-
-    std::qsort(parts.data(), parts.size(), sizeof(part), [](const void* a, const void* b) {
-        return compare_bytes(*static_cast<const part*>(a), *static_cast<const part*>(b));
-    });
-    for (const part p : parts) w.raw(p);
-}
-
 template <class C>
 concept keyed_container = requires(C& x, typename C::value_type element) {
     typename C::key_type;
@@ -9582,14 +9767,7 @@ struct container_codec {
         }
         w.varint(size);
         if constexpr (unordered_container<C>) {
-            std::vector<std::byte> bytes;
-            std::vector<std::size_t> ends;
-            writer unsorted(bytes);
-            for (const auto& element : x) {
-                write(unsorted, element);
-                ends.push_back(bytes.size());
-            }
-            write_sorted(w, bytes, ends);
+            write_sorted(w, x);
         } else {
             for (const auto& element : x) write(w, element);
         }
@@ -9615,6 +9793,22 @@ struct container_codec {
     }
 
 private:
+
+    static void write_sorted(writer& w, const C& x) {
+        std::vector<std::byte> bytes;
+        std::vector<std::size_t> ends;
+        writer unsorted(bytes);
+        for (const auto& element : x) {
+            write(unsorted, element);
+            ends.push_back(bytes.size());
+        }
+        std::vector<std::span<const std::byte>> parts(ends.size());
+        for (std::size_t i = 0, begin = 0; i < ends.size(); begin = ends[i++])
+            parts[i] = std::span(bytes).subspan(begin, ends[i] - begin);
+        std::sort(parts.begin(), parts.end(),
+                  [](auto a, auto b) { return compare_bytes(a, b) < 0; });
+        for (const auto part : parts) w.raw(part);
+    }
     static void write(writer& w, const auto& element) {
         if constexpr (map_container<C>) {
 
@@ -9754,9 +9948,6 @@ private:
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
-concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
-
-template <class T>
 concept describes_its_defaults = requires { T::has_constant_defaults; };
 
 enum class defaults_are : std::uint8_t {
@@ -9770,7 +9961,8 @@ consteval defaults_are kind_of_defaults() {
     if constexpr (describes_its_defaults<T>) {
         return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
     } else {
-        return has_constant_default<T> ? defaults_are::constant : defaults_are::unknown;
+        return has_constant_default<T> || is_constant_elsewhere<T>() ? defaults_are::constant
+                                                                     : defaults_are::unknown;
     }
 }
 
@@ -11378,8 +11570,13 @@ struct causal_access {
     static const auto& whole(const Value& value) noexcept {
         return value.whole();
     }
+
     template <class Value>
-    using log_of = Value::log_type;
+    struct log_name {
+        using type = Value::log_type;
+    };
+    template <class Value>
+    using log_of = log_name<Value>::type;
     template <class Value>
     static void set_log(Value& value, log_of<Value>* log) noexcept {
         value.loan_.set_log(log);
@@ -16048,10 +16245,16 @@ inline constexpr auto crockford_values = [] {
     return values;
 }();
 
+struct crockford_pair_table {
+
+    char of[1024][2];
+};
 inline constexpr auto crockford_pairs = [] {
-    std::array<std::array<char, 2>, 1024> pairs{};
-    for (std::size_t i = 0; i < pairs.size(); ++i) {
-        pairs[i] = {crockford_alphabet[i / 32], crockford_alphabet[i % 32]};
+    crockford_pair_table pairs{};
+    const char* const alphabet = crockford_alphabet.data();
+    for (std::size_t i = 0; i < 1024; ++i) {
+        pairs.of[i][0] = alphabet[i / 32];
+        pairs.of[i][1] = alphabet[i % 32];
     }
     return pairs;
 }();
@@ -16059,7 +16262,7 @@ inline constexpr auto crockford_pairs = [] {
 constexpr void crockford_encode(const bits128& bits, std::span<char, crockford_size> out) noexcept {
 
     const auto put = [&out](std::size_t group, std::uint64_t ten_bits) {
-        const auto& pair = crockford_pairs[ten_bits & 1023];
+        const auto& pair = crockford_pairs.of[ten_bits & 1023];
         out[2 * group] = pair[0];
         out[2 * group + 1] = pair[1];
     };
@@ -16284,7 +16487,11 @@ COTERIE_DETAIL_AVX2 u64x4 to_register(bits128 bits) noexcept {
 
 COTERIE_DETAIL_AVX2 u8x32 read_halves(const char* low, const char* high) noexcept {
     const auto a = read<u64x2>(low), b = read<u64x2>(high);
+#if __has_builtin(__builtin_shufflevector)
     return reinterpret_cast<u8x32>(__builtin_shufflevector(a, b, 0, 1, 2, 3));
+#else
+    return reinterpret_cast<u8x32>(u64x4{a[0], a[1], b[0], b[1]});
+#endif
 }
 
 COTERIE_DETAIL_AVX2 void write_halves(u8x32 bytes, char* low, char* high) noexcept {
@@ -16331,7 +16538,7 @@ inline constexpr auto crockford_16_to_31 =
 
 [[gnu::target("avx2")]] inline void write_ulid_avx2(bits128 bits, char* out) noexcept {
     const u64x4 words = to_register(bits);
-    const auto twice = reinterpret_cast<u8x32>(__builtin_shufflevector(words, words, 0, 1, 0, 1));
+    const auto twice = reinterpret_cast<u8x32>(COTERIE_DETAIL_SHUFFLE(words, words, 0, 1, 0, 1));
     const auto pairs =
         reinterpret_cast<u16x16>(vpshufb(twice, read<u8x32>(ulid_pair_bytes.data())));
     const u16x16 first = vpmulhuw(pairs, read<u16x16>(ulid_first_factor.data())) & 0x001F;
@@ -16371,7 +16578,7 @@ COTERIE_DETAIL_AVX2 bits128 join_ulid(u8x32 values) noexcept {
     u64x4 of_40_bits = (of_20_bits & 0xFFFFFFFF) << 20 | of_20_bits >> 32;
 
     of_40_bits = of_40_bits << u64x4{26, 0, 40, 0} >> u64x4{0, 14, 0, 0};
-    const u64x4 joined = of_40_bits | __builtin_shufflevector(of_40_bits, of_40_bits, 1, 0, 3, 2);
+    const u64x4 joined = of_40_bits | COTERIE_DETAIL_SHUFFLE(of_40_bits, of_40_bits, 1, 0, 3, 2);
     return {joined[0], joined[2]};
 }
 
@@ -16446,11 +16653,11 @@ template <std::size_t From, std::size_t Count>
     const u8x16 even = shuffle(alphabet, reinterpret_cast<u8x16>(words) & 0x0F);
     const u8x16 odd = shuffle(alphabet, reinterpret_cast<u8x16>(words >> 4) & 0x0F);
     const u8x16 high =
-        __builtin_shufflevector(even, odd, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
-    const u8x16 low = __builtin_shufflevector(even, odd, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13,
-                                              29, 14, 30, 15, 31);
+        COTERIE_DETAIL_SHUFFLE(even, odd, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+    const u8x16 low = COTERIE_DETAIL_SHUFFLE(even, odd, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13,
+                                             29, 14, 30, 15, 31);
     const auto both = reinterpret_cast<u8x16>(
-        __builtin_shufflevector(reinterpret_cast<u64x2>(high), reinterpret_cast<u64x2>(low), 0, 3));
+        COTERIE_DETAIL_SHUFFLE(reinterpret_cast<u64x2>(high), reinterpret_cast<u64x2>(low), 0, 3));
     write_uuid_part<0, 16>(high, out);
     write_uuid_part<uuid_middle, uuid_last - uuid_middle>(both, out);
     write_uuid_part<uuid_last, 16>(low, out);
@@ -16649,7 +16856,7 @@ public:
     [[nodiscard]] constexpr std::uint64_t low() const noexcept { return bits_.low; }
 
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
     [[nodiscard]] constexpr std::size_t hash() const noexcept { return bits_.hash(); }
 
@@ -16744,7 +16951,7 @@ constexpr char* ulid::to_chars(std::span<char, max_text_size> out) const noexcep
     return detail::write_id<detail::ulid_text>(bits_, out);
 }
 
-constexpr std::string ulid::to_string() const { return coterie::to_string(*this); }
+COTERIE_DETAIL_CONSTEXPR std::string ulid::to_string() const { return coterie::to_string(*this); }
 
 }
 
@@ -17186,7 +17393,7 @@ public:
     [[nodiscard]] constexpr std::uint64_t low() const noexcept { return bits_.low; }
 
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
     [[nodiscard]] constexpr std::size_t hash() const noexcept { return bits_.hash(); }
 
@@ -17342,7 +17549,7 @@ constexpr char* uuid::to_chars(std::span<char, max_text_size> out) const noexcep
     return detail::write_id<detail::uuid_text>(bits_, out);
 }
 
-constexpr std::string uuid::to_string() const { return coterie::to_string(*this); }
+COTERIE_DETAIL_CONSTEXPR std::string uuid::to_string() const { return coterie::to_string(*this); }
 
 }
 
@@ -18279,9 +18486,13 @@ struct type_tag {
 template <class T>
 inline constexpr type_tag tag_of{text_with_name_of<T>()};
 
+[[nodiscard]] inline bool is_same_type(const type_tag& a, const type_tag& b) noexcept {
+    return &a == &b || std::strcmp(a.name, b.name) == 0;
+}
+
 template <class T>
 [[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
-    return &tag == &tag_of<T> || std::strcmp(tag.name, tag_of<T>.name) == 0;
+    return is_same_type(tag, tag_of<T>);
 }
 
 }
@@ -19118,25 +19329,25 @@ struct element {
 class expression {
 public:
 
-    constexpr explicit expression(std::string_view name)
+    COTERIE_DETAIL_CONSTEXPR explicit expression(std::string_view name)
         : names_(1, std::string(name)), elements_(1, element{0, 1, 1}) {}
 
-    friend constexpr expression operator+(const expression& a, const expression& b);
+    friend COTERIE_DETAIL_CONSTEXPR expression operator+(const expression& a, const expression& b);
 
-    friend constexpr expression operator*(const expression& a, const expression& b);
+    friend COTERIE_DETAIL_CONSTEXPR expression operator*(const expression& a, const expression& b);
 
-    [[nodiscard]] static constexpr expected<expression, expression_errc> gate(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> gate(
         std::span<const expression> members, std::span<const std::uint32_t> weights,
         std::uint32_t threshold);
 
     [[nodiscard]] constexpr const std::vector<std::string>& names() const noexcept {
         return names_;
     }
-    [[nodiscard]] constexpr unsigned node_count() const noexcept {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR unsigned node_count() const noexcept {
         return static_cast<unsigned>(names_.size());
     }
 
-    [[nodiscard]] constexpr unsigned find(std::string_view name) const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR unsigned find(std::string_view name) const noexcept;
 
     [[nodiscard]] constexpr std::span<const element> elements() const noexcept { return elements_; }
 
@@ -19148,13 +19359,13 @@ public:
 
     [[nodiscard]] constexpr bool is_quorum(std::span<const std::uint64_t> words) const;
 
-    [[nodiscard]] constexpr expression dual() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression dual() const;
 
-    [[nodiscard]] constexpr expression over(std::vector<std::string> names) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression over(std::vector<std::string> names) const;
 
-    [[nodiscard]] constexpr std::string to_string() const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
-    friend constexpr bool operator==(const expression&, const expression&) = default;
+    friend bool operator==(const expression&, const expression&) = default;
 
 private:
     enum class operation : std::uint8_t {
@@ -19165,18 +19376,21 @@ private:
         weighted
     };
 
-    constexpr expression() = default;
+    COTERIE_DETAIL_CONSTEXPR expression() = default;
 
-    [[nodiscard]] static constexpr expression join(const expression& a, const expression& b,
-                                                   std::uint32_t threshold);
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expression join(const expression& a,
+                                                                  const expression& b,
+                                                                  std::uint32_t threshold);
     [[nodiscard]] constexpr unsigned member_count(std::size_t gate) const;
     [[nodiscard]] constexpr std::uint32_t total_weight(std::size_t gate) const;
-    [[nodiscard]] constexpr operation operation_of(std::size_t at) const;
-    [[nodiscard]] constexpr std::vector<std::uint32_t> take_names(
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR operation operation_of(std::size_t at) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::uint32_t> take_names(
         std::span<const expression> members);
-    constexpr void append_member(const expression& member, const std::uint32_t* numbers,
-                                 std::uint32_t weight, operation outer);
-    constexpr void append_text(std::string& out, std::size_t at, operation outer) const;
+    COTERIE_DETAIL_CONSTEXPR void append_member(const expression& member,
+                                                const std::uint32_t* numbers, std::uint32_t weight,
+                                                operation outer);
+    COTERIE_DETAIL_CONSTEXPR void append_text(std::string& out, std::size_t at,
+                                              operation outer) const;
     template <class Up>
     [[nodiscard]] constexpr bool holds(std::size_t at, const Up& up) const;
 
@@ -19188,16 +19402,16 @@ private:
 template <class Visit>
 constexpr void for_each_member(std::span<const element> elements, std::size_t gate, Visit visit);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> choose(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> choose(
     std::uint32_t k, const std::vector<expression>& members);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> any_of(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> any_of(
     const std::vector<expression>& members);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> all_of(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> all_of(
     const std::vector<expression>& members);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> majority(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> majority(
     const std::vector<expression>& members);
 
 struct weighted_member {
@@ -19205,17 +19419,18 @@ struct weighted_member {
     std::uint32_t weight;
 };
 
-[[nodiscard]] constexpr expected<expression, expression_errc> weighted(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members);
 
-[[nodiscard]] constexpr std::vector<expression> numbered_nodes(std::string_view prefix,
-                                                               unsigned count);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<expression> numbered_nodes(
+    std::string_view prefix, unsigned count);
 
 namespace detail {
 
 class name_index {
 public:
-    explicit constexpr name_index(std::span<const std::string> names) : names_(names) {
+    explicit COTERIE_DETAIL_CONSTEXPR name_index(std::span<const std::string> names)
+        : names_(names) {
         for (std::uint32_t i = 0; i < names.size(); ++i) order_.push_back(i);
         std::sort(order_.begin(), order_.end(), [names](std::uint32_t a, std::uint32_t b) {
             const int order = names[a].compare(names[b]);
@@ -19223,7 +19438,7 @@ public:
         });
     }
 
-    [[nodiscard]] constexpr std::uint32_t find(std::string_view name) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::uint32_t find(std::string_view name) const {
         const auto at = std::lower_bound(
             order_.begin(), order_.end(), name,
             [&](std::uint32_t i, std::string_view wanted) { return names_[i] < wanted; });
@@ -19244,7 +19459,7 @@ constexpr void for_each_member(std::span<const element> elements, std::size_t ga
     for (std::size_t at = gate + 1; at < end; at += elements[at].extent) visit(at);
 }
 
-constexpr expected<expression, expression_errc> expression::gate(
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> expression::gate(
     std::span<const expression> members, std::span<const std::uint32_t> weights,
     std::uint32_t threshold) {
     COTERIE_ASSERT(members.size() == weights.size());
@@ -19285,10 +19500,11 @@ constexpr expected<expression, expression_errc> expression::gate(
     return result;
 }
 
-constexpr std::vector<std::uint32_t> expression::take_names(std::span<const expression> members) {
+COTERIE_DETAIL_CONSTEXPR std::vector<std::uint32_t> expression::take_names(
+    std::span<const expression> members) {
     std::vector<std::string> all;
     for (const expression& member : members)
-        all.insert(all.end(), member.names_.begin(), member.names_.end());
+        for (const std::string& name : member.names_) all.push_back(name);
     const detail::name_index index(all);
     std::vector<std::uint32_t> numbers;
     for (std::uint32_t i = 0; i < all.size(); ++i) {
@@ -19299,8 +19515,9 @@ constexpr std::vector<std::uint32_t> expression::take_names(std::span<const expr
     return numbers;
 }
 
-constexpr void expression::append_member(const expression& member, const std::uint32_t* numbers,
-                                         std::uint32_t weight, operation outer) {
+COTERIE_DETAIL_CONSTEXPR void expression::append_member(const expression& member,
+                                                        const std::uint32_t* numbers,
+                                                        std::uint32_t weight, operation outer) {
     const bool same =
         (outer == operation::any || outer == operation::all) && member.operation_of(0) == outer;
     const std::size_t start = elements_.size();
@@ -19312,8 +19529,8 @@ constexpr void expression::append_member(const expression& member, const std::ui
     depth_ = std::max(depth_, member.depth_ + (same ? 0 : 1));
 }
 
-constexpr expression expression::join(const expression& a, const expression& b,
-                                      std::uint32_t threshold) {
+COTERIE_DETAIL_CONSTEXPR expression expression::join(const expression& a, const expression& b,
+                                                     std::uint32_t threshold) {
     const expression members[] = {a, b};
     constexpr std::uint32_t weights[] = {1, 1};
     auto joined = gate(members, weights, threshold);
@@ -19321,15 +19538,15 @@ constexpr expression expression::join(const expression& a, const expression& b,
     return *std::move(joined);
 }
 
-constexpr expression operator+(const expression& a, const expression& b) {
+COTERIE_DETAIL_CONSTEXPR expression operator+(const expression& a, const expression& b) {
     return expression::join(a, b, 1);
 }
 
-constexpr expression operator*(const expression& a, const expression& b) {
+COTERIE_DETAIL_CONSTEXPR expression operator*(const expression& a, const expression& b) {
     return expression::join(a, b, 2);
 }
 
-constexpr unsigned expression::find(std::string_view name) const noexcept {
+COTERIE_DETAIL_CONSTEXPR unsigned expression::find(std::string_view name) const noexcept {
     unsigned node = 0;
     while (node < names_.size() && names_[node] != name) ++node;
     return node;
@@ -19347,7 +19564,7 @@ constexpr std::uint32_t expression::total_weight(std::size_t gate) const {
     return total;
 }
 
-constexpr expression::operation expression::operation_of(std::size_t at) const {
+COTERIE_DETAIL_CONSTEXPR expression::operation expression::operation_of(std::size_t at) const {
     if (elements_[at].is_node()) return operation::node;
     const unsigned members = member_count(at);
     bool unit = true;
@@ -19383,7 +19600,7 @@ constexpr bool expression::is_quorum(std::span<const std::uint64_t> words) const
     });
 }
 
-constexpr expression expression::dual() const {
+COTERIE_DETAIL_CONSTEXPR expression expression::dual() const {
     expression result = *this;
     for (std::size_t at = 0; at < elements_.size(); ++at)
         if (!elements_[at].is_node())
@@ -19391,7 +19608,7 @@ constexpr expression expression::dual() const {
     return result;
 }
 
-constexpr expression expression::over(std::vector<std::string> names) const {
+COTERIE_DETAIL_CONSTEXPR expression expression::over(std::vector<std::string> names) const {
     expression result = *this;
     result.names_ = std::move(names);
     const detail::name_index index(result.names_);
@@ -19403,13 +19620,14 @@ constexpr expression expression::over(std::vector<std::string> names) const {
     return result;
 }
 
-constexpr std::string expression::to_string() const {
+COTERIE_DETAIL_CONSTEXPR std::string expression::to_string() const {
     std::string text;
     append_text(text, 0, operation::any);
     return text;
 }
 
-constexpr void expression::append_text(std::string& out, std::size_t at, operation outer) const {
+COTERIE_DETAIL_CONSTEXPR void expression::append_text(std::string& out, std::size_t at,
+                                                      operation outer) const {
     const operation kind = operation_of(at);
     if (kind == operation::node) {
         out += names_[elements_[at].value];
@@ -19434,31 +19652,34 @@ constexpr void expression::append_text(std::string& out, std::size_t at, operati
 
 namespace detail {
 
-constexpr expected<expression, expression_errc> unit_gate(std::span<const expression> members,
-                                                          std::uint32_t threshold) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> unit_gate(
+    std::span<const expression> members, std::uint32_t threshold) {
     return expression::gate(members, std::vector<std::uint32_t>(members.size(), 1), threshold);
 }
 
 }
 
-constexpr expected<expression, expression_errc> choose(std::uint32_t k,
-                                                       const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> choose(
+    std::uint32_t k, const std::vector<expression>& members) {
     return detail::unit_gate(members, k);
 }
 
-constexpr expected<expression, expression_errc> any_of(const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> any_of(
+    const std::vector<expression>& members) {
     return detail::unit_gate(members, 1);
 }
 
-constexpr expected<expression, expression_errc> all_of(const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> all_of(
+    const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size()));
 }
 
-constexpr expected<expression, expression_errc> majority(const std::vector<expression>& members) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> majority(
+    const std::vector<expression>& members) {
     return detail::unit_gate(members, static_cast<std::uint32_t>(members.size() / 2 + 1));
 }
 
-constexpr expected<expression, expression_errc> weighted(
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> weighted(
     std::uint32_t threshold, const std::vector<weighted_member>& members) {
     std::vector<expression> expressions;
     std::vector<std::uint32_t> weights;
@@ -19469,7 +19690,8 @@ constexpr expected<expression, expression_errc> weighted(
     return expression::gate(expressions, weights, threshold);
 }
 
-constexpr std::vector<expression> numbered_nodes(std::string_view prefix, unsigned count) {
+COTERIE_DETAIL_CONSTEXPR std::vector<expression> numbered_nodes(std::string_view prefix,
+                                                                unsigned count) {
     std::vector<expression> nodes;
     for (unsigned i = 0; i < count; ++i) {
         std::string name(prefix);
@@ -19492,7 +19714,7 @@ struct priced_quorum {
 
 inline constexpr std::size_t default_effort = 1 << 20;
 
-[[nodiscard]] constexpr expected<priced_quorum, expression_errc> cheapest_quorum(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quorum(
     const expression& e, std::span<const double> prices, std::size_t effort = default_effort);
 
 namespace detail {
@@ -19507,10 +19729,10 @@ public:
         std::size_t at;
     };
 
-    constexpr void clear() noexcept { candidates_.clear(); }
-    constexpr void add(candidate c) { candidates_.push_back(c); }
+    COTERIE_DETAIL_CONSTEXPR void clear() noexcept { candidates_.clear(); }
+    COTERIE_DETAIL_CONSTEXPR void add(candidate c) { candidates_.push_back(c); }
 
-    constexpr double choose(std::uint32_t threshold) {
+    COTERIE_DETAIL_CONSTEXPR double choose(std::uint32_t threshold) {
         const bool unit = std::ranges::all_of(candidates_, [](auto& c) { return c.weight == 1; });
         if (!unit) return choose_weighted(threshold);
         const auto cheaper = [](const candidate& a, const candidate& b) {
@@ -19520,7 +19742,7 @@ public:
             std::nth_element(candidates_.begin(),
                              candidates_.begin() + static_cast<std::ptrdiff_t>(threshold) - 1,
                              candidates_.end(), cheaper);
-        candidates_.resize(threshold);
+        while (candidates_.size() > threshold) candidates_.pop_back();
         double price = 0;
         for (const candidate& c : candidates_) price += c.price;
         return price;
@@ -19532,8 +19754,9 @@ public:
 
 private:
 
-    constexpr double choose_weighted(std::uint32_t threshold) {
-        least_.assign(threshold + 1, infinite);
+    COTERIE_DETAIL_CONSTEXPR double choose_weighted(std::uint32_t threshold) {
+        least_.resize(threshold + 1);
+        std::fill(least_.begin(), least_.end(), infinite);
         least_[0] = 0;
         taken_.assign(candidates_.size() * (threshold + 1), false);
         for (std::size_t i = 0; i < candidates_.size(); ++i) {
@@ -19564,18 +19787,19 @@ private:
 
 class cheapest_finder {
 public:
-    constexpr explicit cheapest_finder(const expression& e)
+    COTERIE_DETAIL_CONSTEXPR explicit cheapest_finder(const expression& e)
         : elements_(e.elements().begin(), e.elements().end()), places_(e.node_count(), 0) {
         for (const element& each : elements_)
             if (each.is_node()) ++places_[each.value];
     }
 
-    [[nodiscard]] constexpr expected<priced_quorum, expression_errc> find(
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> find(
         std::span<const double> prices, std::size_t effort) {
         COTERIE_ASSERT(prices.size() == places_.size());
         prices_ = prices;
         best_ = {infinite, {}};
-        shares_.assign(prices.begin(), prices.end());
+        shares_.resize(prices.size());
+        std::copy(prices.begin(), prices.end(), shares_.begin());
         for (std::size_t node = 0; node < prices.size(); ++node)
             if (places_[node] > 1) shares_[node] /= places_[node];
         effort_ = effort;
@@ -19587,7 +19811,7 @@ public:
 
 private:
 
-    constexpr bool search(double paid) {
+    COTERIE_DETAIL_CONSTEXPR bool search(double paid) {
         if (effort_ == 0) return false;
         --effort_;
         const double bound = paid + fold();
@@ -19613,7 +19837,7 @@ private:
         return done;
     }
 
-    constexpr double choose_at(std::size_t at) {
+    COTERIE_DETAIL_CONSTEXPR double choose_at(std::size_t at) {
         choice_.clear();
         for_each_member(elements_, at, [this](std::size_t member) {
             choice_.add({price_of_[member], elements_[member].weight, member});
@@ -19621,14 +19845,14 @@ private:
         return choice_.choose(elements_[at].value);
     }
 
-    constexpr double fold() {
+    COTERIE_DETAIL_CONSTEXPR double fold() {
         price_of_.resize(elements_.size());
         for (std::size_t at = elements_.size(); at-- > 0;)
             price_of_[at] = elements_[at].is_node() ? shares_[elements_[at].value] : choose_at(at);
         return price_of_[0];
     }
 
-    constexpr std::vector<unsigned> collect() {
+    COTERIE_DETAIL_CONSTEXPR std::vector<unsigned> collect() {
         std::vector<unsigned> nodes;
         nodes.reserve(places_.size());
         wanted_.assign(elements_.size(), false);
@@ -19642,7 +19866,7 @@ private:
             if (at > 0) choose_at(at);
             for (const auto& c : choice_.chosen()) wanted_[c.at] = true;
         }
-        std::ranges::sort(nodes);
+        std::sort(nodes.begin(), nodes.end());
         nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
         return nodes;
     }
@@ -19662,9 +19886,8 @@ private:
 
 }
 
-constexpr expected<priced_quorum, expression_errc> cheapest_quorum(const expression& e,
-                                                                   std::span<const double> prices,
-                                                                   std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quorum(
+    const expression& e, std::span<const double> prices, std::size_t effort) {
     return detail::cheapest_finder(e).find(prices, effort);
 }
 
@@ -19824,18 +20047,19 @@ using coterie::detail::unfused;
 // <coterie/quorum/analysis.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
-[[nodiscard]] constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<std::vector<node_set>, expression_errc>
+minimal_quorums(const expression& e, std::size_t effort = default_effort);
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(
     const expression& e, std::size_t effort = default_effort);
 
-[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
-    const expression& e, std::size_t effort = default_effort);
-
-[[nodiscard]] constexpr expected<double, expression_errc> availability(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(
     const expression& e, std::span<const double> up, std::size_t effort = default_effort);
 
-[[nodiscard]] constexpr expression by_zone(const expression& e, std::span<const std::string> zones);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
+                                                          std::span<const std::string> zones);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> behind_zones(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
     const expression& e, std::span<const std::string> zones);
 
 namespace detail {
@@ -19884,7 +20108,7 @@ private:
 
 class availability_fold {
 public:
-    constexpr availability_fold(const expression& e, std::span<const double> up)
+    COTERIE_DETAIL_CONSTEXPR availability_fold(const expression& e, std::span<const double> up)
         : elements_(e.elements()), up_(up.begin(), up.end()) {
         COTERIE_ASSERT(up.size() == e.node_count());
         std::vector<unsigned> places(up.size(), 0);
@@ -19892,14 +20116,15 @@ public:
             if (each.is_node() && ++places[each.value] == 2) repeated_.push_back(each.value);
     }
 
-    [[nodiscard]] constexpr expected<double, expression_errc> find(std::size_t effort) {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> find(
+        std::size_t effort) {
         if (repeated_.size() >= 63 || std::uint64_t{1} << repeated_.size() > effort)
             return unexpected(expression_errc::too_complex);
         return decide(0);
     }
 
 private:
-    constexpr double decide(std::size_t next) {
+    COTERIE_DETAIL_CONSTEXPR double decide(std::size_t next) {
         if (next == repeated_.size()) return fold();
         double& up = up_[repeated_[next]];
         const double p = std::exchange(up, 1);
@@ -19910,14 +20135,14 @@ private:
         return total;
     }
 
-    constexpr double fold() {
+    COTERIE_DETAIL_CONSTEXPR double fold() {
         probability_.resize(elements_.size());
         for (std::size_t at = elements_.size(); at-- > 0;)
             probability_[at] = elements_[at].is_node() ? up_[elements_[at].value] : gate(at);
         return probability_[0];
     }
 
-    constexpr double gate(std::size_t at) {
+    COTERIE_DETAIL_CONSTEXPR double gate(std::size_t at) {
         const std::size_t threshold = elements_[at].value;
         weighs_.assign(threshold + 1, 0);
         weighs_[0] = 1;
@@ -19965,34 +20190,36 @@ template <class Leaf>
 
 }
 
-constexpr expected<std::vector<node_set>, expression_errc> minimal_quorums(const expression& e,
-                                                                           std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<std::vector<node_set>, expression_errc> minimal_quorums(
+    const expression& e, std::size_t effort) {
     if (e.node_count() > node_set::max_nodes) return unexpected(expression_errc::too_many_nodes);
     const auto accepts = [&e](node_set set) { return e.is_quorum(set); };
     return detail::minimal_sets(e.node_count(), accepts, effort).list();
 }
 
-constexpr expected<unsigned, expression_errc> resilience(const expression& e, std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const expression& e,
+                                                                        std::size_t effort) {
     const auto fatal = cheapest_quorum(e.dual(), std::vector<double>(e.node_count(), 1), effort);
     if (!fatal.has_value()) return unexpected(fatal.error());
     return static_cast<unsigned>(fatal->nodes.size()) - 1;
 }
 
-constexpr expected<double, expression_errc> availability(const expression& e,
-                                                         std::span<const double> up,
-                                                         std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<double, expression_errc> availability(const expression& e,
+                                                                        std::span<const double> up,
+                                                                        std::size_t effort) {
     return detail::availability_fold(e, up).find(effort);
 }
 
-constexpr expression by_zone(const expression& e, std::span<const std::string> zones) {
+COTERIE_DETAIL_CONSTEXPR expression by_zone(const expression& e,
+                                            std::span<const std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     auto made = detail::substitute(e, [zones](unsigned node) { return expression(zones[node]); });
     COTERIE_ASSERT(made.has_value());
     return *std::move(made);
 }
 
-constexpr expected<expression, expression_errc> behind_zones(const expression& e,
-                                                             std::span<const std::string> zones) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
+    const expression& e, std::span<const std::string> zones) {
     COTERIE_ASSERT(zones.size() == e.node_count());
     return detail::substitute(
         e, [&](unsigned node) { return expression(zones[node]) * expression(e.names()[node]); });
@@ -20120,19 +20347,21 @@ enum class delay_errc : std::uint8_t {
 class empirical {
 public:
 
-    [[nodiscard]] static constexpr expected<empirical, delay_errc> from(std::vector<delay> samples);
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<empirical, delay_errc> from(
+        std::vector<delay> samples);
 
     template <random_bit_generator G>
     constexpr delay operator()(G&& random) const {
         return sorted_[coterie::detail::index_below(random, sorted_.size())];
     }
 
-    [[nodiscard]] constexpr double cdf(delay t) const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR double cdf(delay t) const noexcept;
 
     [[nodiscard]] constexpr const std::vector<delay>& samples() const noexcept { return sorted_; }
 
 private:
-    constexpr explicit empirical(std::vector<delay> sorted) noexcept : sorted_(std::move(sorted)) {}
+    COTERIE_DETAIL_CONSTEXPR explicit empirical(std::vector<delay> sorted) noexcept
+        : sorted_(std::move(sorted)) {}
 
     std::vector<delay> sorted_;
 };
@@ -20150,15 +20379,6 @@ constexpr bool is_delay(delay d) noexcept {
 
 constexpr std::uint64_t sort_key(delay d) noexcept {
     return std::bit_cast<std::uint64_t>(d.count() + 0.0);
-}
-
-constexpr void insertion_sort(std::span<delay> delays) noexcept {
-    for (std::size_t i = 1; i < delays.size(); ++i) {
-        const delay d = delays[i];
-        std::size_t at = i;
-        for (; at > 0 && sort_key(d) < sort_key(delays[at - 1]); --at) delays[at] = delays[at - 1];
-        delays[at] = d;
-    }
 }
 
 template <unsigned Low>
@@ -20181,7 +20401,7 @@ constexpr void radix_sort(std::span<delay> delays, std::span<delay> scratch) noe
     }
 }
 
-constexpr void sort_delays(std::vector<delay>& delays) {
+COTERIE_DETAIL_CONSTEXPR void sort_delays(std::vector<delay>& delays) {
     constexpr std::size_t short_run = 64;
     std::vector<delay> scratch(delays.size(), delay::zero());
     radix_sort<32>(delays, scratch);
@@ -20193,23 +20413,17 @@ constexpr void sort_delays(std::vector<delay>& delays) {
         if (differing == 0) continue;
         const auto ties = std::span(delays).subspan(from, to - from);
         if (ties.size() <= short_run) {
-            insertion_sort(ties);
+            std::ranges::sort(ties, {}, sort_key);
         } else {
             radix_sort<0>(ties, std::span(scratch).first(ties.size()));
         }
     }
 }
 
-constexpr std::size_t count_up_to(const std::vector<delay>& sorted, delay t) noexcept {
-    std::size_t from = 0, to = sorted.size();
-    while (from < to) {
-        const std::size_t middle = from + (to - from) / 2;
-        if (sorted[middle] <= t)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return from;
+COTERIE_DETAIL_CONSTEXPR std::size_t count_up_to(const std::vector<delay>& sorted,
+                                                 delay t) noexcept {
+    const auto end = std::ranges::partition_point(sorted, [t](delay d) { return d <= t; });
+    return static_cast<std::size_t>(end - sorted.begin());
 }
 
 }
@@ -20233,7 +20447,8 @@ constexpr double pareto::cdf(delay t) const noexcept {
     return t <= minimum ? 0 : 1 - detail::exponential_of(alpha * detail::natural_log(minimum / t));
 }
 
-constexpr expected<empirical, delay_errc> empirical::from(std::vector<delay> samples) {
+COTERIE_DETAIL_CONSTEXPR expected<empirical, delay_errc> empirical::from(
+    std::vector<delay> samples) {
     if (samples.empty()) return unexpected(delay_errc::no_samples);
     for (const delay d : samples)
         if (!detail::is_delay(d)) return unexpected(delay_errc::not_a_delay);
@@ -20241,7 +20456,7 @@ constexpr expected<empirical, delay_errc> empirical::from(std::vector<delay> sam
     return empirical(std::move(samples));
 }
 
-constexpr double empirical::cdf(delay t) const noexcept {
+COTERIE_DETAIL_CONSTEXPR double empirical::cdf(delay t) const noexcept {
     return static_cast<double>(detail::count_up_to(sorted_, t)) /
            static_cast<double>(sorted_.size());
 }
@@ -20304,17 +20519,17 @@ constexpr delay answer_time(unsigned r, unsigned n, const D& each, double quanti
 // <coterie/quorum/builders.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
-[[nodiscard]] constexpr expected<expression, expression_errc> grid(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> grid(
     const std::vector<expression>& members, std::size_t columns);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> tree(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> tree(
     const std::vector<expression>& members, std::size_t arity = 2);
 
-[[nodiscard]] constexpr expected<expression, expression_errc> hierarchy(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> hierarchy(
     const std::vector<expression>& members, std::size_t arity = 3);
 
-constexpr expected<expression, expression_errc> grid(const std::vector<expression>& members,
-                                                     std::size_t columns) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> grid(
+    const std::vector<expression>& members, std::size_t columns) {
     if (columns == 0 || members.size() % columns != 0)
         return unexpected(expression_errc::threshold_out_of_range);
     std::vector<expression> rows;
@@ -20330,8 +20545,8 @@ constexpr expected<expression, expression_errc> grid(const std::vector<expressio
 
 namespace detail {
 
-constexpr expected<expression, expression_errc> subtree(const std::vector<expression>& members,
-                                                        std::size_t arity, std::size_t root) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> subtree(
+    const std::vector<expression>& members, std::size_t arity, std::size_t root) {
     const std::size_t first = root * arity + 1;
     if (first >= members.size()) return members[root];
     if (first + arity > members.size()) return unexpected(expression_errc::threshold_out_of_range);
@@ -20347,15 +20562,15 @@ constexpr expected<expression, expression_errc> subtree(const std::vector<expres
 
 }
 
-constexpr expected<expression, expression_errc> tree(const std::vector<expression>& members,
-                                                     std::size_t arity) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> tree(
+    const std::vector<expression>& members, std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
     if (members.empty()) return unexpected(expression_errc::no_members);
     return detail::subtree(members, arity, 0);
 }
 
-constexpr expected<expression, expression_errc> hierarchy(const std::vector<expression>& members,
-                                                          std::size_t arity) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> hierarchy(
+    const std::vector<expression>& members, std::size_t arity) {
     COTERIE_ASSERT(arity >= 2);
     if (members.empty()) return unexpected(expression_errc::no_members);
     std::vector<expression> level = members;
@@ -21464,21 +21679,23 @@ struct system_error {
     template <class Out>
     constexpr void append_to(Out& out) const;
 
-    friend constexpr bool operator==(const system_error&, const system_error&) = default;
+    friend bool operator==(const system_error&, const system_error&) = default;
 };
 
 class quorum_system {
 public:
 
-    [[nodiscard]] static constexpr quorum_system from_reads(const expression& reads) {
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR quorum_system
+    from_reads(const expression& reads) {
         return {reads, reads.dual()};
     }
 
-    [[nodiscard]] static constexpr quorum_system from_writes(const expression& writes) {
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR quorum_system
+    from_writes(const expression& writes) {
         return {writes.dual(), writes};
     }
 
-    [[nodiscard]] static constexpr expected<quorum_system, system_error> make(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR expected<quorum_system, system_error> make(
         const expression& reads, const expression& writes, std::size_t effort = default_effort);
 
     [[nodiscard]] constexpr const expression& reads() const noexcept { return reads_; }
@@ -21487,19 +21704,21 @@ public:
     [[nodiscard]] constexpr const std::vector<std::string>& names() const noexcept {
         return reads_.names();
     }
-    [[nodiscard]] constexpr unsigned node_count() const noexcept { return reads_.node_count(); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR unsigned node_count() const noexcept {
+        return reads_.node_count();
+    }
 
-    friend constexpr bool operator==(const quorum_system&, const quorum_system&) = default;
+    friend bool operator==(const quorum_system&, const quorum_system&) = default;
 
 private:
-    constexpr quorum_system(expression reads, expression writes)
+    COTERIE_DETAIL_CONSTEXPR quorum_system(expression reads, expression writes)
         : reads_(std::move(reads)), writes_(std::move(writes)) {}
 
     expression reads_;
     expression writes_;
 };
 
-[[nodiscard]] constexpr expected<unsigned, expression_errc> resilience(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(
     const quorum_system& system, std::size_t effort = default_effort);
 
 template <class Out>
@@ -21538,7 +21757,8 @@ public:
     };
     using words = std::vector<std::uint64_t>;
 
-    constexpr disjoint_pair(const expression& reads, const expression& writes, std::size_t effort)
+    COTERIE_DETAIL_CONSTEXPR disjoint_pair(const expression& reads, const expression& writes,
+                                           std::size_t effort)
         : reads_(reads),
           writes_(writes),
           effort_(effort),
@@ -21565,13 +21785,16 @@ public:
         return without;
     }
 
-    [[nodiscard]] constexpr std::vector<std::string> read() const { return trim(reads_, read_); }
-    [[nodiscard]] constexpr std::vector<std::string> write() const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::string> read() const {
+        return trim(reads_, read_);
+    }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::string> write() const {
         return trim(writes_, may_write_);
     }
 
 private:
-    [[nodiscard]] static constexpr std::vector<std::string> trim(const expression& e, words set) {
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR std::vector<std::string> trim(const expression& e,
+                                                                                words set) {
         std::vector<std::string> names;
         for (unsigned node = 0; node < e.node_count(); ++node) {
             std::uint64_t& word = set[node / 64];
@@ -21593,7 +21816,7 @@ private:
     words may_write_;
 };
 
-constexpr bool too_large_to_miss(const expression& reads, const expression& writes) {
+COTERIE_DETAIL_CONSTEXPR bool too_large_to_miss(const expression& reads, const expression& writes) {
     const std::vector<double> ones(reads.node_count(), 1);
     const auto read = cheapest_quorum(reads, ones, 1);
     const auto write = cheapest_quorum(writes, ones, 1);
@@ -21603,9 +21826,8 @@ constexpr bool too_large_to_miss(const expression& reads, const expression& writ
 
 }
 
-constexpr expected<quorum_system, system_error> quorum_system::make(const expression& reads,
-                                                                    const expression& writes,
-                                                                    std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<quorum_system, system_error> quorum_system::make(
+    const expression& reads, const expression& writes, std::size_t effort) {
     std::vector<std::string> names = reads.names();
     for (const std::string& name : writes.names())
         if (reads.find(name) == reads.node_count()) names.push_back(name);
@@ -21624,8 +21846,8 @@ constexpr expected<quorum_system, system_error> quorum_system::make(const expres
     return unexpected(system_error{system_errc::no_intersection, pair.read(), pair.write()});
 }
 
-constexpr expected<unsigned, expression_errc> resilience(const quorum_system& system,
-                                                         std::size_t effort) {
+COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const quorum_system& system,
+                                                                        std::size_t effort) {
     const auto reads = resilience(system.reads(), effort);
     if (!reads.has_value()) return reads;
     const auto writes = resilience(system.writes(), effort);
@@ -21662,9 +21884,9 @@ struct workload {
 
     std::vector<node_profile> nodes = {};
 
-    [[nodiscard]] constexpr bool valid_for(unsigned node_count) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR bool valid_for(unsigned node_count) const;
 
-    friend constexpr bool operator==(const workload&, const workload&) = default;
+    friend bool operator==(const workload&, const workload&) = default;
 };
 
 using mean_time = std::chrono::duration<double>;
@@ -21674,13 +21896,14 @@ struct weighted_quorum {
     std::vector<unsigned> nodes;
     double probability;
 
-    friend constexpr bool operator==(const weighted_quorum&, const weighted_quorum&) = default;
+    friend bool operator==(const weighted_quorum&, const weighted_quorum&) = default;
 };
 
 class strategy {
 public:
 
-    constexpr strategy(std::vector<weighted_quorum> reads, std::vector<weighted_quorum> writes)
+    COTERIE_DETAIL_CONSTEXPR strategy(std::vector<weighted_quorum> reads,
+                                      std::vector<weighted_quorum> writes)
         : reads_(normalized(std::move(reads))), writes_(normalized(std::move(writes))) {}
 
     [[nodiscard]] constexpr const std::vector<weighted_quorum>& reads() const noexcept {
@@ -21701,12 +21924,12 @@ public:
         return sample(writes_, uniform_real(random));
     }
 
-    friend constexpr bool operator==(const strategy&, const strategy&) = default;
+    friend bool operator==(const strategy&, const strategy&) = default;
 
 private:
-    [[nodiscard]] static constexpr std::vector<weighted_quorum> normalized(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR std::vector<weighted_quorum> normalized(
         std::vector<weighted_quorum> quorums);
-    [[nodiscard]] static constexpr const std::vector<unsigned>& sample(
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR const std::vector<unsigned>& sample(
         const std::vector<weighted_quorum>& quorums, double at);
 
     std::vector<weighted_quorum> reads_;
@@ -21726,14 +21949,16 @@ struct measures {
     friend constexpr bool operator==(const measures&, const measures&) = default;
 };
 
-[[nodiscard]] constexpr measures evaluate(const quorum_system& system, const workload& work,
-                                          const strategy& chosen);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR measures evaluate(const quorum_system& system,
+                                                         const workload& work,
+                                                         const strategy& chosen);
 
-[[nodiscard]] constexpr std::vector<double> node_loads(const quorum_system& system,
-                                                       const workload& work, const strategy& chosen,
-                                                       double fraction);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<double> node_loads(const quorum_system& system,
+                                                                      const workload& work,
+                                                                      const strategy& chosen,
+                                                                      double fraction);
 
-constexpr bool workload::valid_for(unsigned node_count) const {
+COTERIE_DETAIL_CONSTEXPR bool workload::valid_for(unsigned node_count) const {
     const auto positive = [](double x) { return x > 0 && x < detail::infinite; };
     const auto good_share = [&](const read_share& share) {
         return share.fraction >= 0 && share.fraction <= 1 && positive(share.weight);
@@ -21746,7 +21971,8 @@ constexpr bool workload::valid_for(unsigned node_count) const {
            std::ranges::all_of(reads, good_share) && std::ranges::all_of(nodes, good_node);
 }
 
-constexpr std::vector<weighted_quorum> strategy::normalized(std::vector<weighted_quorum> quorums) {
+COTERIE_DETAIL_CONSTEXPR std::vector<weighted_quorum> strategy::normalized(
+    std::vector<weighted_quorum> quorums) {
     std::erase_if(quorums, [](const weighted_quorum& q) { return !(q.probability > 0); });
     COTERIE_ASSERT(!quorums.empty());
     double sum = 0;
@@ -21755,8 +21981,8 @@ constexpr std::vector<weighted_quorum> strategy::normalized(std::vector<weighted
     return quorums;
 }
 
-constexpr const std::vector<unsigned>& strategy::sample(const std::vector<weighted_quorum>& quorums,
-                                                        double at) {
+COTERIE_DETAIL_CONSTEXPR const std::vector<unsigned>& strategy::sample(
+    const std::vector<weighted_quorum>& quorums, double at) {
     std::size_t i = 0;
     while (i + 1 < quorums.size() && at >= quorums[i].probability) at -= quorums[i++].probability;
     return quorums[i].nodes;
@@ -21764,12 +21990,13 @@ constexpr const std::vector<unsigned>& strategy::sample(const std::vector<weight
 
 namespace detail {
 
-constexpr node_profile profile_of(const workload& work, unsigned node) {
+COTERIE_DETAIL_CONSTEXPR node_profile profile_of(const workload& work, unsigned node) {
     return work.nodes.empty() ? node_profile{} : work.nodes[node];
 }
 
-constexpr std::chrono::nanoseconds latency_of(const expression& e, const workload& work,
-                                              const std::vector<unsigned>& nodes) {
+COTERIE_DETAIL_CONSTEXPR std::chrono::nanoseconds latency_of(const expression& e,
+                                                             const workload& work,
+                                                             const std::vector<unsigned>& nodes) {
     if (work.nodes.empty()) return {};
     std::vector<unsigned> order = nodes;
     std::ranges::sort(order, {}, [&work](unsigned node) { return work.nodes[node].latency; });
@@ -21781,16 +22008,18 @@ constexpr std::chrono::nanoseconds latency_of(const expression& e, const workloa
     return {};
 }
 
-constexpr std::vector<double> node_shares(const std::vector<weighted_quorum>& quorums,
-                                          std::size_t node_count) {
+COTERIE_DETAIL_CONSTEXPR std::vector<double> node_shares(
+    const std::vector<weighted_quorum>& quorums, std::size_t node_count) {
     std::vector<double> shares(node_count, 0);
     for (const weighted_quorum& q : quorums)
         for (const unsigned node : q.nodes) shares[node] += q.probability;
     return shares;
 }
 
-constexpr std::vector<double> node_loads(const workload& work, std::span<const double> reads,
-                                         std::span<const double> writes, double fraction) {
+COTERIE_DETAIL_CONSTEXPR std::vector<double> node_loads(const workload& work,
+                                                        std::span<const double> reads,
+                                                        std::span<const double> writes,
+                                                        double fraction) {
     std::vector<double> loads(reads.size());
     for (unsigned node = 0; node < loads.size(); ++node) {
         const node_profile profile = profile_of(work, node);
@@ -21801,15 +22030,15 @@ constexpr std::vector<double> node_loads(const workload& work, std::span<const d
     return loads;
 }
 
-constexpr mean_time mean_latency(const expression& e, const workload& work,
-                                 const std::vector<weighted_quorum>& quorums) {
+COTERIE_DETAIL_CONSTEXPR mean_time mean_latency(const expression& e, const workload& work,
+                                                const std::vector<weighted_quorum>& quorums) {
     double sum = 0;
     for (const weighted_quorum& q : quorums)
         sum += unfused(q.probability * mean_time(latency_of(e, work, q.nodes)).count());
     return mean_time(sum);
 }
 
-constexpr double total_weight(const workload& work) {
+COTERIE_DETAIL_CONSTEXPR double total_weight(const workload& work) {
     double total = 0;
     for (const read_share& share : work.reads) total += share.weight;
     return total;
@@ -21817,14 +22046,15 @@ constexpr double total_weight(const workload& work) {
 
 }
 
-constexpr std::vector<double> node_loads(const quorum_system& system, const workload& work,
-                                         const strategy& chosen, double fraction) {
+COTERIE_DETAIL_CONSTEXPR std::vector<double> node_loads(const quorum_system& system,
+                                                        const workload& work,
+                                                        const strategy& chosen, double fraction) {
     return detail::node_loads(work, detail::node_shares(chosen.reads(), system.node_count()),
                               detail::node_shares(chosen.writes(), system.node_count()), fraction);
 }
 
-constexpr measures evaluate(const quorum_system& system, const workload& work,
-                            const strategy& chosen) {
+COTERIE_DETAIL_CONSTEXPR measures evaluate(const quorum_system& system, const workload& work,
+                                           const strategy& chosen) {
     COTERIE_ASSERT(work.valid_for(system.node_count()));
     const auto reads = detail::node_shares(chosen.reads(), system.node_count());
     const auto writes = detail::node_shares(chosen.writes(), system.node_count());
@@ -21976,8 +22206,6 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 using coterie::detail::add_multiple;
 
-constexpr double magnitude(double x) noexcept { return x < 0 ? -x : x; }
-
 class simplex {
 public:
 
@@ -22016,7 +22244,7 @@ public:
                              column_kind kind = column_kind::ordinary) {
         column_data column{cost, entries_.size(), entries.size(), kind, false, 1};
         for (const entry& e : entries) {
-            column.largest = std::max(column.largest, magnitude(e.value));
+            column.largest = std::max(column.largest, std::abs(e.value));
             entries_.push_back({e.row, e.value * scales_[e.row]});
         }
         columns_.push_back(column);
@@ -22076,7 +22304,7 @@ public:
             std::size_t best = rows_;
             for (std::size_t row = 0; row < rows_; ++row)
                 if (!placed[row] &&
-                    (best == rows_ || magnitude(direction_[row]) > magnitude(direction_[best])))
+                    (best == rows_ || std::abs(direction_[row]) > std::abs(direction_[best])))
                     best = row;
             replace(column, best);
             placed[best] = true;
@@ -22166,7 +22394,7 @@ private:
 
     [[nodiscard]] double largest_dual() const {
         double largest = 1;
-        for (const double dual : duals_) largest = std::max(largest, magnitude(dual));
+        for (const double dual : duals_) largest = std::max(largest, std::abs(dual));
         return largest;
     }
 
@@ -22201,7 +22429,7 @@ private:
         };
         const auto step = [&](std::size_t row, double below) {
             const double room = stuck(row) ? 0 : std::max(0.0, values_[row]);
-            return (room + below) / magnitude(direction_[row]);
+            return (room + below) / std::abs(direction_[row]);
         };
         double longest = std::numeric_limits<double>::infinity();
         for (std::size_t row = 0; row < rows_; ++row)
@@ -22211,7 +22439,7 @@ private:
         for (std::size_t row = 0; row < rows_; ++row) {
             if (!falls(row) || step(row, 0) > longest) continue;
             if (best == rows_ || (bland ? basis_[row] < basis_[best]
-                                        : magnitude(direction_[row]) > magnitude(direction_[best])))
+                                        : std::abs(direction_[row]) > std::abs(direction_[best])))
                 best = row;
         }
         return best;
@@ -22642,7 +22870,7 @@ private:
                 added = true;
             }
             bound_ = bound;
-            if (!added || program_.cost() - bound <= converged * magnitude(bound)) return {};
+            if (!added || program_.cost() - bound <= converged * std::abs(bound)) return {};
         }
         return failure(optimize_errc::too_complex);
     }
@@ -22714,7 +22942,7 @@ private:
         const double value = objective_of(cost, goal_);
         const criterion& goal = load_.is_goal ? load_ : network_.is_goal ? network_ : latency_;
         const double bound = bound_ / goal.scale;
-        const double gap = value > 0 ? magnitude(value - bound) / value : magnitude(bound);
+        const double gap = value > 0 ? std::abs(value - bound) / value : std::abs(bound);
         return {chosen, cost, bound, gap};
     }
 
@@ -22903,7 +23131,7 @@ public:
     constexpr void append_to(Out& out) const;
 
 private:
-    constexpr pacelc() = default;
+    COTERIE_DETAIL_CONSTEXPR pacelc() = default;
 
     template <class Read, class Write>
     static constexpr pacelc judge_zones(const Read& reads, const Write& writes, bool consistent,
@@ -23171,20 +23399,21 @@ struct syntax_error {
 
 inline constexpr std::size_t max_text = std::size_t{1} << 18;
 
-[[nodiscard]] constexpr expected<expression, syntax_error> parse(std::string_view text);
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(
+    std::string_view text);
 
-[[nodiscard]] constexpr expected<expression, syntax_error> parse(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(
     std::string_view text, const std::vector<std::string>& names);
 
 namespace detail {
 
 class expression_parser {
 public:
-    constexpr expression_parser(std::string_view text, std::span<const std::string> names,
-                                bool any_name)
+    COTERIE_DETAIL_CONSTEXPR expression_parser(std::string_view text,
+                                               std::span<const std::string> names, bool any_name)
         : text_(text), names_(names), name_count_(names.size()), any_name_(any_name) {}
 
-    [[nodiscard]] constexpr expected<expression, syntax_error> read() {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> read() {
         std::vector<expression> whole;
         if (text_.size() > max_text) {
             at_ = max_text;
@@ -23207,9 +23436,9 @@ private:
         return false;
     }
 
-    constexpr bool add_gate(list& out, const list& members,
-                            const std::vector<std::uint32_t>& weights, std::uint32_t threshold,
-                            std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool add_gate(list& out, const list& members,
+                                           const std::vector<std::uint32_t>& weights,
+                                           std::uint32_t threshold, std::size_t start) {
         auto made = expression::gate(members, weights, threshold);
         if (made.has_value()) {
             out.push_back(*std::move(made));
@@ -23223,13 +23452,13 @@ private:
             default: return fail(syntax_errc::threshold_out_of_range, start);
         }
     }
-    constexpr bool add_gate(list& out, const list& members, std::uint32_t threshold,
-                            std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool add_gate(list& out, const list& members, std::uint32_t threshold,
+                                           std::size_t start) {
         return add_gate(out, members, std::vector<std::uint32_t>(members.size(), 1), threshold,
                         start);
     }
 
-    constexpr bool read_sum(list& out) {
+    COTERIE_DETAIL_CONSTEXPR bool read_sum(list& out) {
         const std::size_t start = at_;
         if (depth_ == max_depth) return fail(syntax_errc::too_deep);
         ++depth_;
@@ -23241,7 +23470,7 @@ private:
         return add_gate(out, members, 1, start);
     }
 
-    constexpr bool read_product(list& out) {
+    COTERIE_DETAIL_CONSTEXPR bool read_product(list& out) {
         const std::size_t start = at_;
         list members;
         do {
@@ -23271,13 +23500,14 @@ private:
         return true;
     }
 
-    constexpr bool read_majority(list& out, std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool read_majority(list& out, std::size_t start) {
         list members;
         return read_list(members) &&
                add_gate(out, members, static_cast<std::uint32_t>(members.size() / 2 + 1), start);
     }
 
-    constexpr bool read_choose(list& out, std::size_t start, std::string_view digits) {
+    COTERIE_DETAIL_CONSTEXPR bool read_choose(list& out, std::size_t start,
+                                              std::string_view digits) {
         std::uint32_t k = 0;
         if (digits.empty()) {
             if (!read_number(k)) return false;
@@ -23289,7 +23519,7 @@ private:
         return read_list(members) && add_gate(out, members, k, start);
     }
 
-    constexpr bool read_weighted(list& out, std::size_t start) {
+    COTERIE_DETAIL_CONSTEXPR bool read_weighted(list& out, std::size_t start) {
         std::uint32_t threshold = 0;
         if (!read_number(threshold)) return false;
         list members;
@@ -23304,7 +23534,7 @@ private:
         return close() && add_gate(out, members, weights, threshold, start);
     }
 
-    constexpr bool read_list(list& out) {
+    COTERIE_DETAIL_CONSTEXPR bool read_list(list& out) {
         do {
             if (!read_sum(out)) return false;
         } while (take(','));
@@ -23375,12 +23605,12 @@ private:
 
 }
 
-constexpr expected<expression, syntax_error> parse(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(std::string_view text) {
     return detail::expression_parser(text, {}, true).read();
 }
 
-constexpr expected<expression, syntax_error> parse(std::string_view text,
-                                                   const std::vector<std::string>& names) {
+COTERIE_DETAIL_CONSTEXPR expected<expression, syntax_error> parse(
+    std::string_view text, const std::vector<std::string>& names) {
     auto parsed = detail::expression_parser(text, names, false).read();
     if (parsed.has_value()) return parsed->over(names);
     return parsed;
@@ -23672,28 +23902,32 @@ struct estimate {
 class staleness {
 public:
 
-    [[nodiscard]] constexpr estimate<double> consistency(delay t) const;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<double> consistency(delay t) const;
 
-    [[nodiscard]] constexpr estimate<delay> time_to(double p) const { return quantile(stale_, p); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<delay> time_to(double p) const {
+        return quantile(stale_, p);
+    }
 
-    [[nodiscard]] constexpr estimate<delay> read_latency(double q) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<delay> read_latency(double q) const {
         return quantile(reads_, q);
     }
 
-    [[nodiscard]] constexpr estimate<delay> write_latency(double q) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR estimate<delay> write_latency(double q) const {
         return quantile(writes_, q);
     }
 
     [[nodiscard]] constexpr double within_versions(unsigned k, delay t) const;
 
-    [[nodiscard]] constexpr std::size_t trials() const noexcept { return stale_.size(); }
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t trials() const noexcept {
+        return stale_.size();
+    }
 
     template <wars_model M, random_bit_generator G>
     constexpr staleness(const nrw& c, const M& model, std::size_t trials, G&& random);
 
 private:
-    [[nodiscard]] static constexpr estimate<delay> quantile(const std::vector<delay>& sorted,
-                                                            double q);
+    [[nodiscard]] static COTERIE_DETAIL_CONSTEXPR estimate<delay> quantile(
+        const std::vector<delay>& sorted, double q);
 
     std::vector<delay> stale_;
     std::vector<delay> reads_;
@@ -23757,7 +23991,7 @@ struct trial {
 
 }
 
-constexpr estimate<double> staleness::consistency(delay t) const {
+COTERIE_DETAIL_CONSTEXPR estimate<double> staleness::consistency(delay t) const {
     const auto n = static_cast<double>(trials());
     const double p = static_cast<double>(detail::count_up_to(stale_, t)) / n;
     const double z2 = detail::z95 * detail::z95;
@@ -23767,7 +24001,8 @@ constexpr estimate<double> staleness::consistency(delay t) const {
     return {p, std::min(p, middle - half), std::max(p, middle + half)};
 }
 
-constexpr estimate<delay> staleness::quantile(const std::vector<delay>& sorted, double q) {
+COTERIE_DETAIL_CONSTEXPR estimate<delay> staleness::quantile(const std::vector<delay>& sorted,
+                                                             double q) {
     COTERIE_ASSERT(0 < q && q < 1);
     const auto n = static_cast<double>(sorted.size());
     const double middle = detail::unfused(n * q);
@@ -23894,7 +24129,7 @@ inline constexpr std::size_t max_search_nodes = 5;
 
 class expression_lister {
 public:
-    constexpr explicit expression_lister(const std::vector<std::string>& names)
+    COTERIE_DETAIL_CONSTEXPR explicit expression_lister(const std::vector<std::string>& names)
         : over_(std::size_t{1} << names.size()) {
         for (std::size_t set = 1; set < over_.size(); ++set) {
             if ((set & (set - 1)) == 0) {
@@ -23907,7 +24142,8 @@ public:
         }
     }
 
-    [[nodiscard]] constexpr const std::vector<expression>& over(std::size_t set) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const std::vector<expression>& over(
+        std::size_t set) const {
         return over_[set];
     }
 
@@ -23931,7 +24167,7 @@ private:
         }
     }
 
-    constexpr void combine(std::size_t whole) {
+    COTERIE_DETAIL_CONSTEXPR void combine(std::size_t whole) {
         if (members_.size() < parts_.size()) {
             for (const expression& member : over_[parts_[members_.size()]]) {
                 members_.push_back(member);
@@ -24720,6 +24956,12 @@ struct exponential_backoff {
     friend bool operator==(const exponential_backoff&, const exponential_backoff&) = default;
 };
 
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+constant_backoff(...) -> constant_backoff<>;
+linear_backoff(...) -> linear_backoff<>;
+exponential_backoff(...) -> exponential_backoff<>;
+#endif
+
 enum class clamp_order : std::uint8_t {
     before_draw,
 
@@ -24947,6 +25189,10 @@ struct retry_policy {
         return nullptr;
     }
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+retry_policy(...) -> retry_policy<>;
+#endif
 
 inline constexpr std::chrono::nanoseconds no_retry{-1};
 
@@ -25213,6 +25459,12 @@ struct retry_environment {
     Observer& observer = detail::nobody;
 };
 
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+template <class Clock, class Sleeper, class Random, class... Rest>
+retry_environment(Clock&, Sleeper&, Random&, Rest&...)
+    -> retry_environment<Clock, Sleeper, Random, Rest...>;
+#endif
+
 }
 
 // <coterie/retry/call_record.hpp>
@@ -25234,7 +25486,7 @@ struct call_record {
         return result.has_value() || was_abandoned;
     }
 
-    friend constexpr bool operator==(const call_record&, const call_record&) = default;
+    friend bool operator==(const call_record&, const call_record&) = default;
 };
 
 struct call_ledger {
@@ -25817,6 +26069,10 @@ struct breaker_options {
         return nullptr;
     }
 };
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+breaker_options(...) -> breaker_options<>;
+#endif
 
 enum class breaker_state : std::uint8_t {
     closed,
@@ -26554,6 +26810,15 @@ struct rate_gate {
     void leave(no_permit, steady_time, gate_outcome) const {}
 };
 
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+template <class Breaker>
+breaker_gate(Breaker&) -> breaker_gate<Breaker>;
+template <class Throttle>
+throttle_gate(Throttle&) -> throttle_gate<Throttle>;
+template <class Bucket>
+rate_gate(Bucket&) -> rate_gate<Bucket>;
+#endif
+
 struct concurrency_gate {
     static constexpr gate_kind kind = gate_kind::concurrency;
     concurrency_limit& limit;
@@ -27275,7 +27540,7 @@ private:
 
 template <>
 struct coterie::codec<coterie::retry::call_ledger> {
-    static constexpr void encode(writer& w, const retry::call_ledger& x) {
+    static COTERIE_DETAIL_CONSTEXPR void encode(writer& w, const retry::call_ledger& x) {
         w.version(0);
         w.svarint(x.horizon.time_since_epoch().count());
         w.svarint(x.latest.time_since_epoch().count());
@@ -28643,7 +28908,7 @@ public:
                                               : sequence_verdict::forgotten;
     }
 
-    friend constexpr bool operator==(const sequence_window&, const sequence_window&) = default;
+    friend bool operator==(const sequence_window&, const sequence_window&) = default;
 
 private:
     friend codec<sequence_window>;
@@ -30429,6 +30694,7 @@ private:
 };
 
 }
+#include <memory>
 
 // <coterie/check/detail/shared_array.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
@@ -30438,9 +30704,9 @@ class shared_array {
 public:
 
     [[nodiscard]] const V* find(std::size_t at) const noexcept {
-        const node* n = root_.to;
+        const node* n = root_.get();
         for (std::size_t bit = first_bit(at); n != nullptr && bit != 0; bit /= 2)
-            n = n->sides[side(at, bit)].to;
+            n = n->sides[side(at, bit)].get();
         return n != nullptr && n->value.has_value() ? &*n->value : nullptr;
     }
 
@@ -30456,32 +30722,16 @@ public:
     [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
 
     friend bool operator==(const shared_array& a, const shared_array& b) {
-        return a.hash_ == b.hash_ && are_equal(a.root_.to, b.root_.to);
+        return a.hash_ == b.hash_ && are_equal(a.root_.get(), b.root_.get());
     }
 
 private:
     struct node;
-
-    struct link {
-        node* to = nullptr;
-
-        link() = default;
-        link(const link& other) noexcept : to(other.to) {
-            if (to != nullptr) ++to->owners;
-        }
-        link& operator=(link other) noexcept {
-            std::swap(to, other.to);
-            return *this;
-        }
-        ~link() {
-            if (to != nullptr && --to->owners == 0) delete to;
-        }
-    };
+    using link = std::shared_ptr<const node>;
 
     struct node {
         std::optional<V> value;
         link sides[2];
-        std::size_t owners = 1;
     };
 
     static std::size_t first_bit(std::size_t at) noexcept { return std::bit_floor(at + 1) / 2; }
@@ -30494,25 +30744,24 @@ private:
     }
 
     void assign(link& from, std::size_t at, std::size_t bit, std::optional<V>& value) {
-        link fresh;
-        fresh.to = from.to != nullptr ? new node(*from.to) : new node();
-        node& n = *fresh.to;
-        n.owners = 1;
+        auto fresh = from != nullptr ? std::make_shared<node>(*from) : std::make_shared<node>();
+        node& n = *fresh;
         if (bit == 0)
             n.value = std::move(value);
         else
             assign(n.sides[side(at, bit)], at, bit / 2, value);
-        bytes_ += sizeof(node) + 2 * sizeof(void*) + heap_bytes_of(n.value);
+
+        bytes_ += sizeof(node) + 4 * sizeof(void*) + heap_bytes_of(n.value);
 
         const bool is_empty =
-            !n.value.has_value() && n.sides[0].to == nullptr && n.sides[1].to == nullptr;
-        from = is_empty ? link() : fresh;
+            !n.value.has_value() && n.sides[0] == nullptr && n.sides[1] == nullptr;
+        from = is_empty ? nullptr : std::move(fresh);
     }
 
     static bool are_equal(const node* a, const node* b) {
         if (a == b || a == nullptr || b == nullptr) return a == b;
-        return a->value == b->value && are_equal(a->sides[0].to, b->sides[0].to) &&
-               are_equal(a->sides[1].to, b->sides[1].to);
+        return a->value == b->value && are_equal(a->sides[0].get(), b->sides[0].get()) &&
+               are_equal(a->sides[1].get(), b->sides[1].get());
     }
 
     link root_;
@@ -32313,14 +32562,10 @@ private:
     static constexpr std::uint32_t no_hex = 0x10000;
 
     [[nodiscard]] std::uint32_t hex_at(std::size_t at) const {
-        static constexpr std::string_view digits = "0123456789abcdef0123456789ABCDEF";
+        if (at + 4 > text_.size()) return no_hex;
+        const char* const first = text_.data() + at;
         std::uint32_t code = 0;
-        for (std::size_t i = at; i < at + 4; ++i) {
-            const std::size_t digit = i < text_.size() ? digits.find(text_[i]) : digits.npos;
-            if (digit == std::string_view::npos) return no_hex;
-            code = code << 4 | (digit & 15);
-        }
-        return code;
+        return std::from_chars(first, first + 4, code, 16).ptr == first + 4 ? code : no_hex;
     }
 
     static void append_word(std::string& out, std::string_view word) {
@@ -34789,11 +35034,18 @@ template <class BytesFrom>
     return part.subspan(static_cast<std::size_t>(end - offset));
 }
 
-inline void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
-                     std::uint64_t offset) {
+COTERIE_DETAIL_DECL void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
+                                  std::uint64_t offset);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void add_part(std::vector<std::byte>& state, std::span<const std::byte> part,
+                                  std::uint64_t offset) {
     const std::span<const std::byte> fresh = new_bytes_of(part, offset, state.size());
-    state.insert(state.end(), fresh.begin(), fresh.end());
+    state.insert(state.end(), fresh.data(), fresh.data() + fresh.size());
 }
+
+#endif
 
 }
 
@@ -35246,7 +35498,18 @@ namespace detail {
 
 using name_list = std::vector<std::string>;
 
-inline bool has_name(const name_list& names, std::string_view name) noexcept {
+COTERIE_DETAIL_DECL bool has_name(const name_list& names, std::string_view name) noexcept;
+
+COTERIE_DETAIL_DECL std::uint64_t disk_number(const configuration& c,
+                                              std::string_view name) noexcept;
+
+COTERIE_DETAIL_DECL name_list heard_among(const configuration& c, name_list names);
+
+COTERIE_DETAIL_DECL bool has_rule(const configuration& c) noexcept;
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool has_name(const name_list& names, std::string_view name) noexcept {
     return std::binary_search(names.begin(), names.end(), name);
 }
 
@@ -35264,12 +35527,13 @@ inline bool is_heard(const configuration& c, std::string_view name) noexcept {
     return c.disks.empty() || c.disk_of(name) != nullptr;
 }
 
-inline std::uint64_t disk_number(const configuration& c, std::string_view name) noexcept {
+COTERIE_DETAIL_DECL std::uint64_t disk_number(const configuration& c,
+                                              std::string_view name) noexcept {
     const member_disk* const disk = c.disk_of(name);
     return disk == nullptr ? 0 : disk->number;
 }
 
-inline name_list heard_among(const configuration& c, name_list names) {
+COTERIE_DETAIL_DECL name_list heard_among(const configuration& c, name_list names) {
     std::erase_if(names, [&c](const std::string& name) { return !is_heard(c, name); });
     return names;
 }
@@ -35337,7 +35601,7 @@ inline expected<flexible_quorums, configuration_errc> read_rules(const configura
     return flexible_quorums{*elections, *commits};
 }
 
-inline bool has_rule(const configuration& c) noexcept {
+COTERIE_DETAIL_DECL bool has_rule(const configuration& c) noexcept {
     return !c.election_rule.empty() || !c.commit_rule.empty();
 }
 
@@ -35405,49 +35669,8 @@ inline expected<configuration, configuration_errc> apply_all(
     return c;
 }
 
-}
+#endif
 
-inline bool configuration::is_voter(std::string_view node) const noexcept {
-    return detail::has_name(voters, node) || detail::has_name(outgoing, node);
-}
-
-inline const member_disk* configuration::disk_of(std::string_view node) const noexcept {
-    const auto at =
-        std::lower_bound(disks.begin(), disks.end(), node,
-                         [](const member_disk& d, std::string_view name) { return d.node < name; });
-    return at != disks.end() && at->node == node ? &*at : nullptr;
-}
-
-inline bool configuration::counts(std::string_view node) const noexcept {
-    const bool counts_if_heard =
-        detail::counts_new(*this) ? is_voter(node) : detail::has_name(outgoing, node);
-    return counts_if_heard && (disks.empty() || detail::disk_number(*this, node) != 0);
-}
-
-inline bool configuration::is_learner(std::string_view node) const noexcept {
-    return detail::has_name(learners, node);
-}
-
-inline bool configuration::contains(std::string_view node) const noexcept {
-    return is_voter(node) || is_learner(node);
-}
-
-inline std::vector<std::string> configuration::members() const {
-    std::vector<std::string> all;
-    all.reserve(voters.size() + outgoing.size() + learners.size() + learners_next.size());
-    for (const auto* names : {&voters, &outgoing, &learners, &learners_next})
-        all.insert(all.end(), names->begin(), names->end());
-    std::sort(all.begin(), all.end());
-    all.erase(std::unique(all.begin(), all.end()), all.end());
-    return all;
-}
-
-inline expected<void, configuration_errc> configuration::validate() const {
-    auto valid = detail::check_members(*this);
-    if (!valid.has_value() || !detail::has_rule(*this)) return valid;
-    const auto rules = detail::read_rules(*this);
-    if (!rules.has_value()) return unexpected(rules.error());
-    return {};
 }
 
 template <class Out>
@@ -35470,7 +35693,53 @@ void configuration::append_to(Out& out) const {
     if (!commit_rule.empty()) append_names(" commits=(", {commit_rule});
 }
 
-inline expected<configuration, configuration_errc> change_one(
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool configuration::is_voter(std::string_view node) const noexcept {
+    return detail::has_name(voters, node) || detail::has_name(outgoing, node);
+}
+
+COTERIE_DETAIL_DECL const member_disk* configuration::disk_of(
+    std::string_view node) const noexcept {
+    const auto at =
+        std::lower_bound(disks.begin(), disks.end(), node,
+                         [](const member_disk& d, std::string_view name) { return d.node < name; });
+    return at != disks.end() && at->node == node ? &*at : nullptr;
+}
+
+COTERIE_DETAIL_DECL bool configuration::counts(std::string_view node) const noexcept {
+    const bool counts_if_heard =
+        detail::counts_new(*this) ? is_voter(node) : detail::has_name(outgoing, node);
+    return counts_if_heard && (disks.empty() || detail::disk_number(*this, node) != 0);
+}
+
+COTERIE_DETAIL_DECL bool configuration::is_learner(std::string_view node) const noexcept {
+    return detail::has_name(learners, node);
+}
+
+COTERIE_DETAIL_DECL bool configuration::contains(std::string_view node) const noexcept {
+    return is_voter(node) || is_learner(node);
+}
+
+COTERIE_DETAIL_DECL std::vector<std::string> configuration::members() const {
+    std::vector<std::string> all;
+    all.reserve(voters.size() + outgoing.size() + learners.size() + learners_next.size());
+    for (const auto* names : {&voters, &outgoing, &learners, &learners_next})
+        for (const std::string& name : *names) all.push_back(name);
+    std::sort(all.begin(), all.end());
+    all.erase(std::unique(all.begin(), all.end()), all.end());
+    return all;
+}
+
+COTERIE_DETAIL_DECL expected<void, configuration_errc> configuration::validate() const {
+    auto valid = detail::check_members(*this);
+    if (!valid.has_value() || !detail::has_rule(*this)) return valid;
+    const auto rules = detail::read_rules(*this);
+    if (!rules.has_value()) return unexpected(rules.error());
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> change_one(
     const configuration& from, std::span<const member_change> changes) {
     const configuration now = detail::before_unheard(from);
     if (now.is_joint()) return unexpected(configuration_errc::already_joint);
@@ -35478,7 +35747,8 @@ inline expected<configuration, configuration_errc> change_one(
     if (!to.has_value()) return to;
     std::vector<std::string> changed(now.voters.size() + to->voters.size());
     const auto end =
-        std::ranges::set_symmetric_difference(now.voters, to->voters, changed.begin()).out;
+        std::set_symmetric_difference(now.voters.cbegin(), now.voters.cend(), to->voters.cbegin(),
+                                      to->voters.cend(), changed.begin());
     changed.erase(end, changed.end());
     if (!changed.empty() && detail::has_rule(now))
         return unexpected(configuration_errc::bound_by_rule);
@@ -35490,7 +35760,7 @@ inline expected<configuration, configuration_errc> change_one(
     return detail::finish_change(*std::move(to));
 }
 
-inline expected<configuration, configuration_errc> enter_joint(
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> enter_joint(
     const configuration& from, std::span<const member_change> changes, bool auto_leave) {
     configuration to = detail::before_unheard(from);
     if (to.is_joint()) return unexpected(configuration_errc::already_joint);
@@ -35501,7 +35771,8 @@ inline expected<configuration, configuration_errc> enter_joint(
     return changed.has_value() ? detail::finish_change(*std::move(changed)) : changed;
 }
 
-inline expected<configuration, configuration_errc> leave_joint(const configuration& from) {
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> leave_joint(
+    const configuration& from) {
     if (!from.is_joint()) return unexpected(configuration_errc::not_joint);
     if (!detail::counts_new(from)) return unexpected(configuration_errc::unheard_voters);
     configuration to = from;
@@ -35512,9 +35783,8 @@ inline expected<configuration, configuration_errc> leave_joint(const configurati
     return detail::finish_change(std::move(to));
 }
 
-inline expected<configuration, configuration_errc> change(const configuration& from,
-                                                          std::span<const member_change> changes,
-                                                          change_path path) {
+COTERIE_DETAIL_DECL expected<configuration, configuration_errc> change(
+    const configuration& from, std::span<const member_change> changes, change_path path) {
     if (path == change_path::shortest) {
         auto to = change_one(from, changes);
         if (to.has_value() || to.error() != configuration_errc::several_voters) return to;
@@ -35522,7 +35792,8 @@ inline expected<configuration, configuration_errc> change(const configuration& f
     return enter_joint(from, changes, path != change_path::joint_until_left);
 }
 
-inline configuration add_disks(const configuration& from, std::span<const member_disk> heard) {
+COTERIE_DETAIL_DECL configuration add_disks(const configuration& from,
+                                            std::span<const member_disk> heard) {
     const bool is_first = from.disks.empty();
     configuration to = from;
     bool has_added = false;
@@ -35532,9 +35803,10 @@ inline configuration add_disks(const configuration& from, std::span<const member
         if (!from.is_voter(disk.node) || from.disk_of(disk.node) != nullptr) continue;
         const bool is_new = from.is_joint() && !detail::has_name(from.outgoing, disk.node);
         if (!is_new && !is_first && std::exchange(has_added, true)) continue;
-        to.disks.push_back(disk);
+        const auto is_before = [&](const member_disk& other) { return other.node < disk.node; };
+        to.disks.insert(std::partition_point(to.disks.begin(), to.disks.end(), is_before),
+                        member_disk(disk));
     }
-    std::ranges::sort(to.disks, {}, &member_disk::node);
     if (is_first && !(detail::are_heard(to, to.voters) && detail::are_heard(to, to.outgoing)))
         return from;
     if (!detail::counts_new(to))
@@ -35544,41 +35816,16 @@ inline configuration add_disks(const configuration& from, std::span<const member
     return to;
 }
 
+#endif
+
 }
 
 template <>
 struct coterie::codec<coterie::consensus::configuration> {
     using configuration = consensus::configuration;
 
-    static void encode(writer& w, const configuration& c) {
-        for (const auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
-            w.varint(names->size());
-            for (const std::string& name : *names) w.string(name);
-        }
-        w.varint(c.disks.size());
-        for (const consensus::member_disk& disk : c.disks) {
-            w.string(disk.node);
-            w.fixed(disk.number);
-        }
-        w.boolean(c.auto_leave);
-        w.string(c.election_rule);
-        w.string(c.commit_rule);
-    }
-    static expected<configuration, decode_error> decode(reader& r) {
-        configuration c;
-        for (auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next})
-            for (std::size_t left = count(r); left != 0; --left)
-                names->push_back(text(r, consensus::max_name));
-        for (std::size_t left = count(r); left != 0; --left) {
-            std::string node = text(r, consensus::max_name);
-            c.disks.push_back({std::move(node), r.fixed<std::uint64_t>()});
-        }
-        c.auto_leave = r.boolean();
-        c.election_rule = text(r, consensus::max_rule);
-        c.commit_rule = text(r, consensus::max_rule);
-        if (r.ok() && !c.validate().has_value()) return r.fail(decode_errc::invalid_value);
-        return r.result(std::move(c));
-    }
+    static void encode(writer& w, const configuration& c);
+    static expected<configuration, decode_error> decode(reader& r);
 
 private:
     static std::size_t count(reader& r) {
@@ -35592,6 +35839,43 @@ private:
         return r.ok() && r.count_memory(read.size() + 1, 1) ? std::string(read) : std::string();
     }
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void coterie::codec<coterie::consensus::configuration>::encode(
+    writer& w, const configuration& c) {
+    for (const auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next}) {
+        w.varint(names->size());
+        for (const std::string& name : *names) w.string(name);
+    }
+    w.varint(c.disks.size());
+    for (const consensus::member_disk& disk : c.disks) {
+        w.string(disk.node);
+        w.fixed(disk.number);
+    }
+    w.boolean(c.auto_leave);
+    w.string(c.election_rule);
+    w.string(c.commit_rule);
+}
+
+COTERIE_DETAIL_DECL auto coterie::codec<coterie::consensus::configuration>::decode(reader& r)
+    -> expected<configuration, decode_error> {
+    configuration c;
+    for (auto* names : {&c.voters, &c.outgoing, &c.learners, &c.learners_next})
+        for (std::size_t left = count(r); left != 0; --left)
+            names->push_back(text(r, consensus::max_name));
+    for (std::size_t left = count(r); left != 0; --left) {
+        std::string node = text(r, consensus::max_name);
+        c.disks.push_back({std::move(node), r.fixed<std::uint64_t>()});
+    }
+    c.auto_leave = r.boolean();
+    c.election_rule = text(r, consensus::max_rule);
+    c.commit_rule = text(r, consensus::max_rule);
+    if (r.ok() && !c.validate().has_value()) return r.fail(decode_errc::invalid_value);
+    return r.result(std::move(c));
+}
+
+#endif
 
 // <coterie/consensus/raft_options.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -35720,7 +36004,7 @@ public:
         begin_ = bytes_ = 0;
     }
 
-    [[gnu::always_inline]] void add(std::uint64_t last, std::size_t bytes) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(std::uint64_t last, std::size_t bytes) {
         if (begin_ > 0 && sent_.size() == sent_.capacity()) {
             sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
             begin_ = 0;
@@ -35735,7 +36019,7 @@ public:
         bytes_ += bytes;
     }
 
-    [[gnu::always_inline]] void answered(std::uint64_t last) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void answered(std::uint64_t last) noexcept {
         while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
         if (begin_ == sent_.size()) clear();
     }
@@ -35797,8 +36081,15 @@ private:
     }
 };
 
-inline void update_members(std::vector<peer_progress>& peers, const configuration& members,
-                           std::uint64_t next, steady_time now) {
+COTERIE_DETAIL_DECL void update_members(std::vector<peer_progress>& peers,
+                                        const configuration& members, std::uint64_t next,
+                                        steady_time now);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void update_members(std::vector<peer_progress>& peers,
+                                        const configuration& members, std::uint64_t next,
+                                        steady_time now) {
     std::vector<peer_progress> updated;
     for (const std::string& name : members.members()) {
         const auto known = std::find_if(peers.begin(), peers.end(),
@@ -35821,6 +36112,8 @@ inline void update_members(std::vector<peer_progress>& peers, const configuratio
     }
     peers = std::move(updated);
 }
+
+#endif
 
 }
 
@@ -35988,41 +36281,47 @@ struct raft_status {
 
     std::uint64_t snapshot_size = 0;
 
-    void append_to(std::string& out) const {
-        append_field(out, "role", std::string_view(describe(role)));
-        append_field(out, "term", term);
-        append_field(out, "leader", leader);
-        append_field(out, "committed", committed);
-        append_field(out, "applied", applied);
-        append_field(out, "first", first);
-        append_field(out, "last", last);
-        append_field(out, "durable", durable);
-        append_field(out, "members", members);
-        if (role == raft_role::leader) {
-            append_field(out, "has_quorum", has_quorum);
-            append_field(out, "has_lease", has_lease);
-            append_field(out, "uncommitted_bytes", uncommitted_bytes);
-            std::string lags;
-            for (const follower_status& f : followers)
-                lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
-            append_field(out, "lag", lags);
-            std::string sent;
-            for (const follower_status& f : followers)
-                if (f.snapshot_received != 0)
-                    sent += (sent.empty() ? "" : " ") + f.node + ':' +
-                            std::to_string(f.snapshot_received);
-            if (!sent.empty()) append_field(out, "snapshot_sent", sent);
-        }
-        append_field(out, "elections", elections);
-        append_field(out, "refused_messages", refused_messages);
-        append_field(out, "refused_proposals", refused_proposals);
-        append_field(out, "too_large_snapshots", too_large_snapshots);
-        append_field(out, "snapshots_installed", snapshots_installed);
-        append_field(out, "cluster_id", cluster_id);
-        append_field(out, "is_hibernating", is_hibernating);
-        if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
-    }
+    void append_to(std::string& out) const;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
+    append_field(out, "role", std::string_view(describe(role)));
+    append_field(out, "term", term);
+    append_field(out, "leader", leader);
+    append_field(out, "committed", committed);
+    append_field(out, "applied", applied);
+    append_field(out, "first", first);
+    append_field(out, "last", last);
+    append_field(out, "durable", durable);
+    append_field(out, "members", members);
+    if (role == raft_role::leader) {
+        append_field(out, "has_quorum", has_quorum);
+        append_field(out, "has_lease", has_lease);
+        append_field(out, "uncommitted_bytes", uncommitted_bytes);
+        std::string lags;
+        for (const follower_status& f : followers)
+            lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
+        append_field(out, "lag", lags);
+        std::string sent;
+        for (const follower_status& f : followers)
+            if (f.snapshot_received != 0)
+                sent +=
+                    (sent.empty() ? "" : " ") + f.node + ':' + std::to_string(f.snapshot_received);
+        if (!sent.empty()) append_field(out, "snapshot_sent", sent);
+    }
+    append_field(out, "elections", elections);
+    append_field(out, "refused_messages", refused_messages);
+    append_field(out, "refused_proposals", refused_proposals);
+    append_field(out, "too_large_snapshots", too_large_snapshots);
+    append_field(out, "snapshots_installed", snapshots_installed);
+    append_field(out, "cluster_id", cluster_id);
+    append_field(out, "is_hibernating", is_hibernating);
+    if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
+}
+
+#endif
 
 }
 
@@ -36246,15 +36545,7 @@ public:
     }
 
 private:
-    [[nodiscard]] bool is_in_effect(const configuration& members) const {
-        if (members.is_joint()) return false;
-        for (auto c = changes_.begin(); c != changes_.end(); ++c) {
-            const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
-            const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
-            if (!is_overridden && !has_role(members, *c)) return false;
-        }
-        return true;
-    }
+    [[nodiscard]] bool is_in_effect(const configuration& members) const;
 
     [[nodiscard]] bool has_role(const configuration& members, const member_change& c) const {
         if (c.what == change_kind::add_voter) return members.counts(c.node);
@@ -36292,6 +36583,20 @@ public:
 private:
     std::string successor_;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool change_call::is_in_effect(const configuration& members) const {
+    if (members.is_joint()) return false;
+    for (auto c = changes_.begin(); c != changes_.end(); ++c) {
+        const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
+        const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
+        if (!is_overridden && !has_role(members, *c)) return false;
+    }
+    return true;
+}
+
+#endif
 
 }
 
@@ -36428,7 +36733,7 @@ template <class R>
 struct replica_tasks {
     replica_tasks() = default;
     replica_tasks(const replica_tasks&  ) noexcept {}
-    replica_tasks(replica_tasks&& other) noexcept : all(std::exchange(other.all, {})) {}
+    replica_tasks(replica_tasks&& other) noexcept : all(std::move(other.all)) {}
     replica_tasks& operator=(replica_tasks other) noexcept {
         all.swap(other.all);
         return *this;
@@ -36464,12 +36769,12 @@ class write_cursor {
 public:
     explicit write_cursor(std::byte* buffer) noexcept : begin_(buffer), at_(buffer) {}
 
-    [[gnu::always_inline]] void varint(std::uint64_t value) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void varint(std::uint64_t value) noexcept {
         for (; value >= 0x80; value >>= 7) *at_++ = static_cast<std::byte>(value | 0x80);
         *at_++ = static_cast<std::byte>(value);
     }
     template <coterie::detail::wire_word T>
-    [[gnu::always_inline]] void fixed(T value) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void fixed(T value) noexcept {
         coterie::detail::store<std::endian::little>(value, at_);
         at_ += sizeof(T);
     }
@@ -36482,9 +36787,11 @@ private:
 
 class read_cursor {
 public:
-    [[gnu::always_inline]] explicit read_cursor(reader& r) noexcept : r_(&r) { restart(); }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] explicit read_cursor(reader& r) noexcept : r_(&r) {
+        restart();
+    }
 
-    [[gnu::always_inline]] std::uint64_t varint() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t varint() noexcept {
         const std::byte* at = at_;
         if (at != end_) [[likely]] {
             auto value = std::to_integer<std::uint64_t>(*at++);
@@ -36504,24 +36811,26 @@ public:
         return by_reader([](reader& r) { return r.varint(); });
     }
     template <coterie::detail::wire_word T>
-    [[gnu::always_inline]] T fixed() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] T fixed() noexcept {
         if (remaining() < sizeof(T)) [[unlikely]]
             return by_reader([](reader& r) { return r.fixed<T>(); });
         advance(at_ + sizeof(T));
         return coterie::detail::load<T, std::endian::little>(last_);
     }
-    [[gnu::always_inline]] std::size_t count(std::size_t min_size) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t count(std::size_t min_size) noexcept {
         const std::uint64_t number = varint();
         if (number == 0) return 0;
         if (number > r_->limits().max_elements) return fail(decode_errc::limit_exceeded), 0;
         if (number > remaining() / min_size) return fail(decode_errc::truncated), 0;
         return static_cast<std::size_t>(number);
     }
-    [[gnu::always_inline]] void fail(decode_errc code) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void fail(decode_errc code) noexcept {
         (void)by_reader([code](reader& r) { return r.fail(code), 0; });
     }
 
-    [[gnu::always_inline]] reader& finish() noexcept { return catch_up(*r_, last_, at_, end_); }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] reader& finish() noexcept {
+        return catch_up(*r_, last_, at_, end_);
+    }
 
 private:
     [[nodiscard]] std::size_t remaining() const noexcept {
@@ -36531,14 +36840,14 @@ private:
         last_ = at_;
         at_ = to;
     }
-    [[gnu::always_inline]] void restart() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void restart() noexcept {
         last_ = at_ = r_->read_since(r_->offset()).data();
         end_ = r_->ok() ? at_ + r_->remaining() : at_;
     }
 
-    [[gnu::always_inline]] static reader& catch_up(reader& r, const std::byte* last,
-                                                   const std::byte* at,
-                                                   const std::byte* end) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static reader& catch_up(reader& r, const std::byte* last,
+                                                             const std::byte* at,
+                                                             const std::byte* end) noexcept {
         if (last == at) return r;
         (void)r.raw(r.remaining() - static_cast<std::size_t>(end - last));
         (void)r.raw(static_cast<std::size_t>(at - last));
@@ -36551,7 +36860,8 @@ private:
         return read(catch_up(r, last, at, end));
     }
     template <class Read>
-    [[gnu::always_inline]] std::invoke_result_t<Read, reader&> by_reader(Read read) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::invoke_result_t<Read, reader&> by_reader(
+        Read read) noexcept {
         const auto value = read_at(*r_, last_, at_, end_, read);
         restart();
         return value;
@@ -36591,6 +36901,21 @@ namespace detail {
 template <class Command>
 concept plain_command = std::is_trivially_copyable_v<Command> && sizeof(Command) <= 64;
 
+COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
+COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark) {
+    marks.push_back(mark);
+}
+
+COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count) {
+    marks.erase(marks.begin(), marks.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+#endif
+
 }
 
 template <class Command>
@@ -36603,7 +36928,8 @@ public:
     [[nodiscard]] std::size_t size() const noexcept { return commands_.size(); }
     [[nodiscard]] bool empty() const noexcept { return commands_.empty(); }
 
-    [[nodiscard, gnu::always_inline]] std::uint64_t term_at(std::uint64_t index) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_at(
+        std::uint64_t index) const noexcept {
         if (marks_.empty()) return term_;
         if (marks_.back().index <= index) return marks_.back().term;
         const std::size_t after = search_marks(index);
@@ -36632,7 +36958,8 @@ public:
 
     [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
 
-    [[nodiscard, gnu::always_inline]] std::size_t marks_until(std::uint64_t index) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t marks_until(
+        std::uint64_t index) const noexcept {
         if (marks_.empty() || marks_.back().index <= index) return marks_.size();
         return search_marks(index);
     }
@@ -36641,7 +36968,7 @@ public:
         return commands_.capacity() * sizeof(Command) + marks_.capacity() * sizeof(entry_mark);
     }
 
-    [[gnu::always_inline]] void begin_at(std::uint64_t first) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void begin_at(std::uint64_t first) noexcept {
         first_ = first;
         commands_.clear();
         if (!marks_.empty()) clear_marks();
@@ -36666,11 +36993,11 @@ public:
     void push_members(std::uint64_t term, configuration members) {
         entry_mark m{.index = next(), .term = term, .kind = entry_kind::members};
         m.members = std::move(members);
-        push_mark(std::move(m));
+        push_mark(m);
     }
 
-    [[gnu::always_inline]] inline void append(const entry_run& from, std::uint64_t begin,
-                                              std::uint64_t end);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void append(const entry_run& from, std::uint64_t begin,
+                                                        std::uint64_t end);
 
     void truncate(std::uint64_t next) noexcept;
 
@@ -36684,7 +37011,7 @@ private:
     [[gnu::noinline]] void append_marks(const entry_run& from, std::uint64_t begin,
                                         std::uint64_t end);
     [[gnu::noinline]] void begin_term(std::uint64_t term) {
-        marks_.push_back({.index = next(), .term = term});
+        detail::add_mark(marks_, {.index = next(), .term = term});
     }
     [[gnu::noinline]] void clear_marks() noexcept { marks_.clear(); }
     [[nodiscard, gnu::noinline]] std::size_t search_marks(std::uint64_t index) const noexcept {
@@ -36701,15 +37028,15 @@ private:
         insert_commands(commands);
     }
     [[gnu::noinline]] void insert_commands(std::span<const Command> commands) {
-        commands_.insert(commands_.end(), commands.begin(), commands.end());
+        commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
     }
 
     [[nodiscard]] std::uint64_t last_term() const noexcept {
         return marks_.empty() ? term_ : marks_.back().term;
     }
-    void push_mark(entry_mark m) {
+    void push_mark(const entry_mark& m) {
         if (empty()) term_ = m.term;
-        marks_.push_back(std::move(m));
+        detail::add_mark(marks_, m);
         commands_.emplace_back();
     }
 
@@ -36740,14 +37067,14 @@ void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin
     if (empty()) term_ = from.term_at(begin);
     std::size_t next = from.marks_until(begin - 1);
     if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
-        marks_.push_back({.index = begin, .term = from.term_at(begin)});
+        detail::add_mark(marks_, {.index = begin, .term = from.term_at(begin)});
 
     const entry_mark& at_begin = from.marks_[next];
     if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
         at_begin.term == last_term())
         ++next;
     for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
-        marks_.push_back(from.marks_[next]);
+        detail::add_mark(marks_, from.marks_[next]);
 }
 
 template <class Command>
@@ -36767,7 +37094,7 @@ void entry_run<Command>::drop_before(std::uint64_t index) {
     if (gone > 0) term_ = marks_[gone - 1].term;
     if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
         --gone;
-    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(gone));
+    detail::drop_marks(marks_, gone);
     commands_.erase(commands_.begin(),
                     commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
     first_ = index;
@@ -36825,8 +37152,8 @@ private:
     friend struct coterie::codec;
     static constexpr std::size_t max_head = 40;
 
-    [[gnu::always_inline]] static void encode_head(consensus::detail::write_cursor& head,
-                                                   const run& x) noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void encode_head(consensus::detail::write_cursor& head,
+                                                             const run& x) noexcept {
         head.varint(x.size());
         if (x.empty()) return;
         head.varint(x.first_);
@@ -36864,8 +37191,8 @@ private:
         }
     }
 
-    [[gnu::always_inline]] static std::size_t decode_head(consensus::detail::read_cursor& in,
-                                                          run& x) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static std::size_t decode_head(
+        consensus::detail::read_cursor& in, run& x) {
         const std::size_t size = in.count(1);
         if (size == 0) {
             in.finish();
@@ -36897,7 +37224,8 @@ private:
             if (!is_in_order || !is_needed || what > 2 ||
                 terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
                 return void(r.fail(decode_errc::invalid_value));
-            x.marks_.push_back({.index = at += gap, .term = term += terms, .kind = kind(what)});
+            consensus::detail::add_mark(
+                x.marks_, {.index = at += gap, .term = term += terms, .kind = kind(what)});
             if (x.marks_.back().kind == kind::members) {
                 auto members = r.read<coterie::consensus::configuration>();
                 if (!members.has_value()) return;
@@ -37006,13 +37334,57 @@ private:
 
 }
 
+// <coterie/consensus/detail/names.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
+
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool same_name(std::string_view a,
+                                                                  std::string_view b) noexcept {
+    std::size_t left = a.size();
+    if (left != b.size()) return false;
+
+    if (left < 4) {
+        for (; left > 0; --left)
+            if (a[left - 1] != b[left - 1]) return false;
+        return true;
+    }
+    if (left < 8)
+        return std::memcmp(a.data() + left - 4, b.data() + left - 4, 4) == 0 &&
+               std::memcmp(a.data(), b.data(), 4) == 0;
+    for (; left > 8; left -= 8)
+        if (std::memcmp(a.data() + left - 8, b.data() + left - 8, 8) != 0) return false;
+    return std::memcmp(a.data(), b.data(), 8) == 0;
+}
+
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline void copy_name(std::string& to, const std::string& name) {
+    std::size_t left = name.size();
+    if (left != to.size()) return void(to = name);
+    char* const a = to.data();
+    const char* const b = name.data();
+    if (left < 4) {
+        for (; left > 0; --left) a[left - 1] = b[left - 1];
+    } else if (left < 8) {
+        std::memmove(a + left - 4, b + left - 4, 4);
+        std::memmove(a, b, 4);
+    } else {
+        for (; left > 8; left -= 8) std::memmove(a + left - 8, b + left - 8, 8);
+        std::memmove(a, b, 8);
+    }
+}
+
+}
+
 // <coterie/consensus/detail/record_positions.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
+
+struct record_position {
+    persist_token token;
+    std::uint64_t last;
+};
 
 class record_positions {
 public:
 
-    [[gnu::always_inline]] void add(persist_token token, std::uint64_t last) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(persist_token token, std::uint64_t last) {
         if (!all_.empty() && all_.back().token == token) {
             all_.back().last = std::max(all_.back().last, last);
             return;
@@ -37021,37 +37393,48 @@ public:
         all_.push_back({token, last});
     }
 
-    persist_token cover(std::uint64_t index) noexcept {
-        std::size_t covered = 0;
-        while (covered < all_.size() && all_[covered].last <= index) ++covered;
-        if (covered == 0) return 0;
-        const persist_token token = all_[covered - 1].token;
-        all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(covered));
-        return token;
-    }
+    persist_token cover(std::uint64_t index) noexcept;
     void clear() noexcept { all_.clear(); }
 
 private:
     static constexpr std::size_t most = 1'024;
 
-    struct position {
-        persist_token token;
-        std::uint64_t last;
-    };
+    void halve() noexcept;
 
-    [[gnu::noinline]] void halve() noexcept {
-        for (std::size_t i = 0; i < most / 2; ++i)
-            all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
-        all_.resize(most / 2);
-    }
-
-    std::vector<position> all_;
+    std::vector<record_position> all_;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL persist_token record_positions::cover(std::uint64_t index) noexcept {
+    std::size_t covered = 0;
+    while (covered < all_.size() && all_[covered].last <= index) ++covered;
+    if (covered == 0) return 0;
+    const persist_token token = all_[covered - 1].token;
+    all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(covered));
+    return token;
+}
+
+[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::halve() noexcept {
+    for (std::size_t i = 0; i < most / 2; ++i)
+        all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
+    all_.erase(all_.begin() + most / 2, all_.end());
+}
+
+#endif
 
 }
 
 // <coterie/consensus/quorum_config.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
+class expression;
+}
+
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+namespace detail {
+struct flexible_quorums;
+}
 
 enum class vote_result : std::uint8_t {
     pending,
@@ -37071,7 +37454,12 @@ enum class vote_result : std::uint8_t {
 class quorum_config {
 public:
 
-    quorum_config() = default;
+    quorum_config() noexcept;
+    quorum_config(const quorum_config& other);
+    quorum_config(quorum_config&& other) noexcept;
+    quorum_config& operator=(const quorum_config& other);
+    quorum_config& operator=(quorum_config&& other) noexcept;
+    ~quorum_config();
 
     [[nodiscard]] static expected<quorum_config, configuration_errc> of(
         const configuration& c, std::span<const std::string> names);
@@ -37099,14 +37487,11 @@ private:
 
     std::size_t plain_voters_ = 0;
     std::vector<std::string> names_;
-    std::optional<detail::flexible_quorums> rules_;
+
+    coterie::detail::boxed<detail::flexible_quorums> rules_;
 };
 
 namespace detail {
-
-inline bool has_majority(quorum::node_set nodes, quorum::node_set voters) noexcept {
-    return voters.empty() || (nodes & voters).size() > voters.size() / 2;
-}
 
 struct ordered {
     constexpr ordered(std::uint64_t a, std::uint64_t b) noexcept
@@ -37134,6 +37519,38 @@ constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c
     return median(low.more, high.less, inner, f, g);
 }
 
+#if COTERIE_DETAIL_DEFINITIONS
+
+inline bool has_majority(quorum::node_set nodes, quorum::node_set voters) noexcept {
+    return voters.empty() || (nodes & voters).size() > voters.size() / 2;
+}
+
+inline std::uint64_t rule_index(const quorum::expression& commits, quorum::node_set voters,
+                                std::span<const std::uint64_t> acknowledged) {
+    std::array<std::uint64_t, max_members> indexes;
+    std::size_t size = 0;
+    for (const unsigned node : voters) indexes[size++] = acknowledged[node];
+    std::sort(indexes.data(), indexes.data() + size);
+
+    for (; size > 1; --size) {
+        quorum::node_set nodes;
+        for (const unsigned node : voters)
+            if (acknowledged[node] >= indexes[size - 1]) nodes.insert(node);
+        if (commits.is_quorum(nodes)) break;
+    }
+    return indexes[size - 1];
+}
+
+inline quorum::node_set places(const name_list& some, std::span<const std::string> names) {
+    quorum::node_set set;
+    for (const std::string& name : some) {
+        const auto at = std::lower_bound(names.begin(), names.end(), name);
+        COTERIE_ASSERT(at != names.end() && *at == name);
+        set.insert(static_cast<unsigned>(at - names.begin()));
+    }
+    return set;
+}
+
 inline std::uint64_t majority_index(quorum::node_set voters,
                                     std::span<const std::uint64_t> acknowledged) {
     std::array<std::uint64_t, max_members + 1> x;
@@ -37152,43 +37569,38 @@ inline std::uint64_t majority_index(quorum::node_set voters,
         case 7: return median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
         default: break;
     }
-    const std::span<std::uint64_t> odd(x.data(), size | 1);
-    const auto middle = odd.begin() + static_cast<std::ptrdiff_t>(size / 2);
-    std::ranges::nth_element(odd, middle);
-    return *middle;
+    std::sort(x.data(), x.data() + (size | 1));
+    return x[size / 2];
 }
 
-inline std::uint64_t rule_index(const quorum::expression& commits, quorum::node_set voters,
-                                std::span<const std::uint64_t> acknowledged) {
-    std::array<std::pair<std::uint64_t, unsigned>, max_members> order;
-    std::size_t size = 0;
-    for (const unsigned node : voters) order[size++] = {acknowledged[node], node};
-    std::sort(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(size),
-              [](const auto& a, const auto& b) { return b < a; });
-    quorum::node_set nodes;
-    std::size_t next = 0;
-    while (!commits.is_quorum(nodes)) nodes.insert(order[next++].second);
-    return order[next - 1].first;
-}
-
-inline quorum::node_set places(const name_list& some, std::span<const std::string> names) {
-    quorum::node_set set;
-    for (const std::string& name : some) {
-        const auto at = std::lower_bound(names.begin(), names.end(), name);
-        COTERIE_ASSERT(at != names.end() && *at == name);
-        set.insert(static_cast<unsigned>(at - names.begin()));
-    }
-    return set;
-}
+#endif
 
 }
 
-inline expected<quorum_config, configuration_errc> quorum_config::of(
+inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
+    COTERIE_ASSERT(acknowledged.size() >= names_.size());
+    const std::uint64_t* const x = acknowledged.data();
+    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
+    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
+    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
+    return committed_by_any(acknowledged);
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL quorum_config::quorum_config() noexcept = default;
+COTERIE_DETAIL_DECL quorum_config::quorum_config(const quorum_config&) = default;
+COTERIE_DETAIL_DECL quorum_config::quorum_config(quorum_config&&) noexcept = default;
+COTERIE_DETAIL_DECL quorum_config& quorum_config::operator=(const quorum_config&) = default;
+COTERIE_DETAIL_DECL quorum_config& quorum_config::operator=(quorum_config&&) noexcept = default;
+COTERIE_DETAIL_DECL quorum_config::~quorum_config() = default;
+
+COTERIE_DETAIL_DECL expected<quorum_config, configuration_errc> quorum_config::of(
     const configuration& c, std::span<const std::string> names) {
     const auto valid = detail::check_members(c);
     if (!valid.has_value()) return unexpected(valid.error());
     quorum_config made;
-    made.names_.assign(names.begin(), names.end());
+    for (const std::string& name : names) made.names_.push_back(name);
     if (detail::counts_new(c))
         made.incoming_ = detail::places(detail::heard_among(c, c.voters), names);
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
@@ -37201,38 +37613,32 @@ inline expected<quorum_config, configuration_errc> quorum_config::of(
     }
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return unexpected(rules.error());
-    made.rules_ = {rules->elections.over(made.names_), rules->commits.over(made.names_)};
+    made.rules_ = coterie::detail::boxed<detail::flexible_quorums>(
+        std::in_place, detail::flexible_quorums{rules->elections.over(made.names_),
+                                                rules->commits.over(made.names_)});
     return made;
 }
 
-inline bool quorum_config::is_election_quorum(quorum::node_set nodes) const {
+COTERIE_DETAIL_DECL bool quorum_config::is_election_quorum(quorum::node_set nodes) const {
     nodes = nodes - absent_;
     if (rules_.has_value()) return rules_->elections.is_quorum(nodes);
     return detail::has_majority(nodes, incoming_) && detail::has_majority(nodes, outgoing_);
 }
 
-inline bool quorum_config::is_commit_quorum(quorum::node_set acknowledged) const {
+COTERIE_DETAIL_DECL bool quorum_config::is_commit_quorum(quorum::node_set acknowledged) const {
     acknowledged = acknowledged - absent_;
     if (rules_.has_value()) return rules_->commits.is_quorum(acknowledged);
     return detail::has_majority(acknowledged, incoming_) &&
            detail::has_majority(acknowledged, outgoing_);
 }
 
-inline vote_result quorum_config::votes(quorum::node_set granted, quorum::node_set refused) const {
+COTERIE_DETAIL_DECL vote_result quorum_config::votes(quorum::node_set granted,
+                                                     quorum::node_set refused) const {
     if (is_election_quorum(granted)) return vote_result::won;
     return is_election_quorum(voters() - refused) ? vote_result::pending : vote_result::lost;
 }
 
-inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
-    COTERIE_ASSERT(acknowledged.size() >= names_.size());
-    const std::uint64_t* const x = acknowledged.data();
-    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
-    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
-    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
-    return committed_by_any(acknowledged);
-}
-
-inline std::uint64_t quorum_config::committed_by_any(
+COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed_by_any(
     std::span<const std::uint64_t> acknowledged) const {
     std::array<std::uint64_t, max_members> present;
     if (!absent_.empty()) {
@@ -37246,7 +37652,7 @@ inline std::uint64_t quorum_config::committed_by_any(
     return std::min(index, detail::majority_index(outgoing_, acknowledged));
 }
 
-inline quorum::expression quorum_config::majorities() const {
+COTERIE_DETAIL_DECL quorum::expression quorum_config::majorities() const {
     COTERIE_ASSERT(!voters().empty());
     const auto majority = [this](quorum::node_set nodes) {
         std::vector<std::string> names;
@@ -37257,46 +37663,15 @@ inline quorum::expression quorum_config::majorities() const {
     return (majority(incoming_) * majority(outgoing_)).over(names_);
 }
 
-inline quorum::expression quorum_config::elections() const {
+COTERIE_DETAIL_DECL quorum::expression quorum_config::elections() const {
     return rules_.has_value() ? rules_->elections : majorities();
 }
 
-inline quorum::expression quorum_config::commits() const {
+COTERIE_DETAIL_DECL quorum::expression quorum_config::commits() const {
     return rules_.has_value() ? rules_->commits : majorities();
 }
 
-}
-
-// <coterie/consensus/raft_calls.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-template <class Front>
-class raft_calls : public coterie::detail::call_front<Front> {
-public:
-
-    template <class Token>
-    auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
-                        Token&& token) const {
-        return this->make_call(detail::change_call(std::move(changes)), timeout,
-                               std::forward<Token>(token));
-    }
-
-    template <class Token>
-    auto change_member(change_kind what, std::string node, saturated_nanoseconds timeout,
-                       Token&& token) const {
-        return change_members({{what, std::move(node)}}, timeout, std::forward<Token>(token));
-    }
-
-    template <class Token>
-    auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::transfer_call(std::move(node)), timeout,
-                               std::forward<Token>(token));
-    }
-
-protected:
-
-    raft_calls() = default;
-};
+#endif
 
 }
 
@@ -37383,7 +37758,7 @@ struct raft_message {
 
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
-    [[gnu::always_inline]] void clear() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
         promise = {};
@@ -37393,9 +37768,11 @@ struct raft_message {
 
     void append_to(std::string& out) const {
         out += describe(kind);
-        if (kind == raft_kind::append) out += ' ' + std::to_string(entries.size());
-        if (kind == raft_kind::append) out += " after " + std::to_string(index);
-        out += " in term " + std::to_string(term);
+        if (kind == raft_kind::append) {
+            out.append(" ").append(std::to_string(entries.size()));
+            out.append(" after ").append(std::to_string(index));
+        }
+        out.append(" in term ").append(std::to_string(term));
     }
 };
 
@@ -37434,14 +37811,14 @@ inline constexpr unsigned version_2_kind = 0x80;
 inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
 
 template <class Reader>
-[[gnu::always_inline]] inline std::chrono::nanoseconds read_promise(Reader& r) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::chrono::nanoseconds read_promise(Reader& r) {
     const std::uint64_t count = r.varint();
     if (count > max_index) (void)r.fail(decode_errc::out_of_range);
     return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
 }
 
 template <class Reader>
-[[gnu::always_inline]] inline std::uint64_t read_cluster_id(Reader& r) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t read_cluster_id(Reader& r) {
     const auto id = r.template fixed<std::uint64_t>();
     if (id == 0) (void)r.fail(decode_errc::invalid_value);
     return id;
@@ -37543,7 +37920,7 @@ private:
     }
     [[gnu::noinline]] static void decode_part(reader& r, message& m) {
         const auto part = r.bytes();
-        if (r.count_memory(part.size(), 1)) m.part.assign(part.begin(), part.end());
+        if (r.count_memory(part.size(), 1)) writer(m.part).raw(part);
     }
     static bool has_promise(const message& m) noexcept {
         return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
@@ -37647,7 +38024,7 @@ struct coterie::codec<coterie::consensus::raft_snapshot> {
             (void)r.fail(decode_errc::out_of_range);
         x.members = r.value<coterie::consensus::configuration>();
         const auto state = r.bytes();
-        if (r.count_memory(state.size(), 1)) x.state.assign(state.begin(), state.end());
+        if (r.count_memory(state.size(), 1)) writer(x.state).raw(state);
         return r.result(std::move(x));
     }
 };
@@ -37664,286 +38041,20 @@ template <>
 struct coterie::versioned_codec<coterie::consensus::raft_snapshot>
     : coterie::consensus::detail::raft_versions<coterie::consensus::raft_snapshot> {};
 
-// <coterie/consensus/raft_mistake.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+// <coterie/consensus/detail/raft_state.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
-enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") raft_mistake : std::uint8_t {
-    vote_not_durable, own_vote_not_durable, campaign_not_durable, vote_cleared_in_term,
-    vote_not_checked, vote_ignores_log, vote_compares_length, votes_counted_twice, pre_vote_is_vote,
-    late_vote_counts, commits_old_term, append_not_durable, own_append_not_durable,
-    overwritten_append_counts, previous_not_checked, truncates_always, commits_unmatched,
-    heartbeat_commits_all, late_answer_counts, refusal_is_answer, second_change_allowed,
-    change_before_commit, joint_commits_by_new, joint_elects_by_new, joint_left_twice,
-    learners_count, removed_leader_counts, empty_disk_votes, unknown_disk_counts,
-    first_leader_by_majority, old_snapshot_installed, snapshot_without_members, parts_mixed,
-    snapshot_keeps_log, read_without_quorum, read_before_commit, read_by_old_round,
-    lease_from_answer, lease_without_drift, lease_kept_in_transfer, lease_forgotten,
-    lease_not_promised, stale_read_unbounded, command_applied_twice, sessions_not_saved,
-    answers_dropped_early, sessions_expire_locally, applied_again
-};
-
-struct no_mistakes {
-    COTERIE_DETAIL_DEPRECATED("It has no effect.")
-    [[nodiscard]] static constexpr bool has(raft_mistake  ) noexcept { return false; }
-};
-
-}
-
-// <coterie/consensus/reused_list.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-template <class T>
-class reused_list {
-public:
-    reused_list() = default;
-    reused_list(const reused_list& other) : all_(other.all_), end_(all_.data() + other.size()) {}
-    reused_list(reused_list&& other) noexcept
-        : all_(std::move(other.all_)), end_(std::exchange(other.end_, nullptr)) {}
-    reused_list& operator=(const reused_list& other) {
-        if (this != &other) *this = reused_list(other);
-        return *this;
-    }
-    reused_list& operator=(reused_list&& other) noexcept {
-        all_ = std::exchange(other.all_, {});
-        end_ = std::exchange(other.end_, nullptr);
-        return *this;
-    }
-    ~reused_list() = default;
-
-    [[nodiscard]] T* begin() noexcept { return all_.data(); }
-    [[nodiscard]] T* end() noexcept { return end_; }
-    [[nodiscard]] const T* begin() const noexcept { return all_.data(); }
-    [[nodiscard]] const T* end() const noexcept { return end_; }
-    [[nodiscard]] std::size_t size() const noexcept {
-        return static_cast<std::size_t>(end_ - all_.data());
-    }
-    [[nodiscard]] bool empty() const noexcept { return end_ == all_.data(); }
-    [[nodiscard]] T& operator[](std::size_t i) noexcept { return all_[i]; }
-    [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return all_[i]; }
-    [[nodiscard]] T& front() noexcept { return all_[0]; }
-    [[nodiscard]] const T& front() const noexcept { return all_[0]; }
-    [[nodiscard]] T& back() noexcept { return end_[-1]; }
-    [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
-
-    [[nodiscard, gnu::always_inline]] T& add() {
-        if (end_ == all_.data() + all_.size()) grow();
-        return *end_++;
-    }
-
-    void clear() noexcept {
-        if (end_ - all_.data() > most_kept) shrink();
-        end_ = all_.data();
-    }
-
-private:
-    static constexpr std::ptrdiff_t most_kept = 64;
-
-    [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
-    [[gnu::noinline]] void shrink() noexcept { all_.erase(all_.begin() + most_kept, all_.end()); }
-
-    std::vector<T> all_;
-    T* end_ = nullptr;
-};
-
-}
-
-// <coterie/consensus/raft_output.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-template <class Command, class Event>
-struct raft_output {
-    reused_list<persist_request<raft_record<Command>>> records;
-    std::optional<snapshot_request<raft_snapshot>> snapshot;
-    reused_list<outgoing<std::string, raft_message<Command>>> messages;
-    std::vector<outgoing_event<Event>> events;
-
-    [[nodiscard]] bool empty() const noexcept {
-        return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
-    }
-
-    [[gnu::always_inline]] void clear() noexcept {
-        if (!records.empty()) {
-            for (auto& r : records) limit(r.record.entries);
-            records.clear();
-        }
-        if (!messages.empty()) {
-            for (auto& m : messages) limit(m.message.entries);
-            messages.clear();
-        }
-        if (snapshot.has_value()) drop_snapshot();
-        events.clear();
-    }
-
-private:
-
-    [[gnu::always_inline]] static void limit(entry_run<Command>& run) noexcept {
-        constexpr std::size_t most = std::size_t{256} << 10;
-        if (run.memory() > most) release(run);
-    }
-    [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
-    [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
-};
-
-}
-
-// <coterie/consensus/basic_raft.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-namespace detail {
-class disk_state;
-class snapshot_check;
-}
-
-template <class C>
-concept replicable = encodable<C> && std::copyable<C> && std::default_initializable<C>;
-
-template <replicable Command, class Event = raft_event, class Mistakes = no_mistakes>
-class basic_raft {
-public:
-    using address = std::string;
-    using message = raft_message<Command>;
-    using record = raft_record<Command>;
-    using snapshot = raft_snapshot;
-    using event = Event;
-    using error = raft_errc;
-    using output = raft_output<Command, Event>;
-
+struct raft_state {
     template <class T>
     using result = expected<T, raft_errc>;
-
-    template <class Front>
-    using hosted_calls = raft_calls<Front>;
-
-    explicit basic_raft(raft_identity identity, raft_options options = {});
-
-    [[nodiscard]] raft_role role() const noexcept { return role_; }
-
-    [[nodiscard]] std::uint64_t term() const noexcept { return term_; }
-
-    [[nodiscard]] const std::string& vote() const noexcept { return vote_; }
-
-    [[nodiscard]] const std::string& leader() const noexcept { return leader_; }
-
-    [[nodiscard]] const std::string& successor() const noexcept { return successor_; }
-
-    [[nodiscard]] std::uint64_t committed() const noexcept { return commit_; }
-
-    [[nodiscard]] std::uint64_t applied() const noexcept { return applied_; }
-
-    [[nodiscard]] const configuration& members() const noexcept { return members_; }
-
-    [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
-
-    [[nodiscard, gnu::always_inline]] std::uint64_t term_of(std::uint64_t index) const noexcept {
-        if (index - log_.first() < log_.size()) return log_.term_at(index);
-        return index + 1 == log_.first() ? base_term_ : 0;
-    }
-
-    [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
-
-    [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
-
-    [[nodiscard]] raft_status status() const;
-
-    result<std::uint64_t> propose(std::span<const Command> commands, steady_time now, output& out);
-    result<std::uint64_t> propose(const Command& c, steady_time now, output& out) {
-        return propose(std::span(&c, 1), now, out);
-    }
-
-    result<void> forward(std::span<const Command> commands, steady_time now, output& out);
-
-    template <std::invocable<std::uint64_t, const Command&> F>
-    void apply(steady_time now, output& out, F&& f);
-
-    void set_applied(std::uint64_t index, steady_time now, output& out);
-
-    result<std::uint64_t> read(steady_time now, output& out);
-
-    [[nodiscard]] result<void> read_by_lease(steady_time now) const;
-
-    [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const;
-
-    result<void> campaign(steady_time now, output& out);
-
-    result<void> transfer_to(const std::string& node, steady_time now, output& out);
-
-    void forget_leader() noexcept;
-
-    void campaign_after(std::chrono::nanoseconds silence) noexcept {
-        election_at_ = saturating_add(silent_since_, silence);
-    }
-
-    result<std::uint64_t> change_members(std::span<const member_change> changes, change_path path,
-                                         steady_time now, output& out);
-
-    result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
-                                        output& out) {
-        const member_change one{what, std::move(node)};
-        return change_members(std::span(&one, 1), change_path::shortest, now, out);
-    }
-
-    result<std::uint64_t> leave_joint(steady_time now, output& out);
-
-    result<void> force_members(std::vector<std::string> voters, steady_time now, output& out);
-
-    void save_snapshot(std::vector<std::byte> state, steady_time now, output& out);
-
-    result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
-
-    void decline_snapshot(steady_time now, output& out) {
-        decline_snapshot(transfer_failure::interrupted, now, out);
-    }
-
-    [[nodiscard]] bool is_state_wanted() const noexcept { return is_state_wanted_; }
-
-    [[nodiscard]] bool has_arrived_state() const noexcept { return arriving_.is_ready; }
-
-    [[nodiscard]] std::span<const std::byte> arrived_state() const noexcept {
-        return std::span(arriving_.bytes).subspan(arriving_.state_at);
-    }
-
-    void install_snapshot(steady_time now, output& out);
-
-    [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
-
-    void run_on(const host_traits& host);
-    void start(steady_time now, output& out);
-    result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
-    void tick(steady_time now, output& out);
-    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
-    void restore(persist_token token, const snapshot& s);
-    void replay(persist_token token, const record& r);
-    void persisted(persist_token token, steady_time now, output& out);
-    void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
-    void met(const std::string& peer, steady_time now, output& out) {
-        const std::size_t at = find(peer);
-        if (at == nobody) return;
-        peers_[at].backoff = {};
-        wake(now, out);
-    }
-
-    std::optional<std::vector<std::string>> take_changed_members() {
-        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
-        return counted_members().members();
-    }
-
-private:
-    friend detail::disk_state;
-    friend detail::snapshot_check;
     using nanoseconds = std::chrono::nanoseconds;
-    using transfer_failure = detail::transfer_failure;
 
     static constexpr std::size_t nobody = ~std::size_t{0};
 
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
 
-    static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
-
-    struct write {
-        persist_token token;
-        std::uint64_t last;
-    };
+    using write = record_position;
 
     struct round {
         std::uint64_t number = 0;
@@ -37982,241 +38093,67 @@ private:
         bool is_installed = false;
     };
 
-    [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
-    [[nodiscard, gnu::always_inline]] std::uint64_t last_term() const noexcept {
-        return log_.empty() ? base_term_ : log_.term_at(last_index());
-    }
-    [[nodiscard, gnu::always_inline]] inline std::size_t find(std::string_view name) const noexcept;
-    [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
-        return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
-    }
-    [[nodiscard]] static bool is_from_leader(const message& m) noexcept {
-        return m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
-               m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
-    }
-    [[nodiscard]] static bool is_introduction(const message& m) noexcept {
-        return m.kind == raft_kind::heartbeat_answer && m.term == 0;
-    }
-    [[gnu::always_inline]] inline void check_invariants() const noexcept;
-    [[nodiscard, gnu::always_inline]] inline std::size_t established_peer(
-        const std::string& from, const message& m) const noexcept;
-    [[nodiscard, gnu::always_inline]] inline bool follows(const std::string& node) const noexcept;
-    [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
-                                               steady_time now, output& out);
-    result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
-                                     output& out);
-    [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
-                                             const message& m) const;
-    result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
-                      output& out);
-    void hear_follower(std::size_t peer, steady_time now) noexcept {
-        peers_[peer].heard_at = now;
-        peers_[peer].was_heard = true;
-    }
-    result<void> take_outdated(const std::string& from, const message& m, output& out);
-    result<void> refuse(raft_errc why) noexcept {
-        ++refused_messages_;
-        return unexpected(why);
-    }
-    [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
-                                    persist_token after = 0) {
-        return send_inline(to, kind, out, after);
-    }
+    raft_state(raft_identity identity, raft_options options);
+    raft_state(const raft_state& other);
+    raft_state(raft_state&& other) noexcept;
+    raft_state& operator=(const raft_state& other);
+    raft_state& operator=(raft_state&& other) noexcept;
+    ~raft_state();
 
-    [[gnu::always_inline]] inline message& send_inline(const std::string& to, raft_kind kind,
-                                                       output& out, persist_token after = 0);
-    void tell(raft_event e, output& out, persist_token after = 0) {
+    void run_on(const host_traits& host);
+    void restore(persist_token token, const raft_snapshot& s);
+    void note_start(steady_time now);
+    [[nodiscard]] raft_status status(std::uint64_t first, std::uint64_t last) const;
 
-        if constexpr (requires { Event::looks_by_itself; })
-            if (e.what == raft_event::kind::committed ||
-                e.what == raft_event::kind::snapshot_wanted ||
-                e.what == raft_event::kind::snapshot_ready)
-                return;
-        if constexpr (std::same_as<Event, raft_event>)
-            out.events.emplace_back(std::move(e), after);
-        else
-            out.events.emplace_back(Event(std::move(e)), after);
-    }
-
-    void tell_committed(std::uint64_t index, output& out) {
-        if constexpr (std::same_as<Event, raft_event>) {
-            raft_event& e = out.events.emplace_back().event;
-            e.what = raft_event::kind::committed;
-            e.index = index;
-        } else {
-            tell({.what = raft_event::kind::committed, .index = index}, out);
-        }
-    }
-
-    void tick_leader(steady_time now, output& out);
-
-    void save_identity(steady_time now, output& out);
-    void draw_cluster_id(steady_time now, output& out);
-    [[nodiscard, gnu::always_inline]] inline bool may_draw_cluster_id(
-        std::uint64_t shared_index) const noexcept;
-    [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
-    void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
-    void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
-    [[gnu::always_inline]] inline bool has_reverted(const std::string& leader, const message& m,
-                                                    output& out);
-    void introduce(const std::string& to, steady_time now, output& out);
-
-    [[gnu::always_inline]] inline void add_write();
-    [[gnu::always_inline]] inline record& begin_record(output& out);
-    void save_ballot(output& out);
-    void save_entries(std::uint64_t begin, output& out);
-    void cut(std::uint64_t next) noexcept;
-
-    [[nodiscard]] persist_token ballot_written() const noexcept {
-        return ballot_token_ > durable_token_ ? ballot_token_ : 0;
-    }
-
-    void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
-    [[gnu::always_inline]] inline void hear_leader(const std::string& from, steady_time now,
-                                                   output& out);
-    [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
-    void set_leader(const std::string& leader, output& out);
     void wait_for_leader(steady_time now);
     [[nodiscard]] bool has_promised(const std::string& candidate, steady_time now) const noexcept;
     [[nodiscard]] nanoseconds own_promise() const noexcept {
         return options_.leases ? options_.election_timeout : nanoseconds(0);
     }
+    void begin_progress(std::size_t peer, std::uint64_t next, steady_time now);
+    [[nodiscard]] bool may_hibernate(std::uint64_t last, steady_time now) const noexcept;
 
-    [[nodiscard]] bool may_campaign() const noexcept;
-    [[nodiscard]] bool is_alone() const noexcept;
-    void begin_election(raft_role as, bool is_handed_over, steady_time now, output& out);
-    result<void> take_vote_request(const std::string& from, const message& m, steady_time now,
-                                   output& out);
-    message& answer_vote(const std::string& to, const message& asked, persist_token after,
-                         output& out);
-    void count_vote(std::size_t peer, bool yes, steady_time now, output& out);
-    void judge_election(steady_time now, output& out);
-    void lead(steady_time now, output& out);
-    void begin_progress(std::size_t peer, steady_time now);
-    bool hand_over_to(std::size_t peer, output& out);
-
-    [[gnu::always_inline]] inline result<std::size_t> check_commands(
-        std::span<const Command> commands);
-    [[gnu::always_inline]] inline result<std::uint64_t> append_commands(
-        std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
-    [[nodiscard]] bool is_stalled(steady_time now) const;
-    template <class Push>
-    [[gnu::always_inline]] inline std::uint64_t append_own(Push&& push, steady_time now,
-                                                           output& out);
-    [[nodiscard, gnu::always_inline]] inline result<void> check_entries(const message& m) const;
-    [[gnu::always_inline]] inline result<void> take_append(const std::string& from,
-                                                           const message& m, steady_time now,
-                                                           output& out);
-    [[gnu::always_inline]] inline result<void> take_append_answer(std::size_t peer,
-                                                                  const message& m, steady_time now,
-                                                                  output& out);
-    [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
-                                        output& out);
-    bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
-    bool extend_append(peer_progress& p, message& m, std::uint64_t end);
-    [[nodiscard, gnu::always_inline]] inline message* unsent_append(const peer_progress& p,
-                                                                    output& out) const noexcept;
-    [[gnu::always_inline]] inline void answer_append(const std::string& to, std::uint64_t index,
-                                                     output& out);
-    void send_appends(steady_time now, output& out);
-    [[gnu::always_inline]] void send_all(std::size_t peer, steady_time now, output& out) {
-        if (peer == self_) return;
-        while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(
+        std::string_view name) const noexcept {
+        std::size_t at = 0;
+        for (const peer_progress& p : peers_) {
+            if (same_name(p.name, name)) return at;
+            ++at;
         }
+        return nobody;
     }
-    [[gnu::always_inline]] inline void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
-    bool try_commit(steady_time now, output& out);
-    [[gnu::always_inline]] inline void set_commit(std::uint64_t index, output& out);
-    [[gnu::always_inline]] inline void tell_commit(std::size_t peer, output& out);
-    template <class F>
-    [[gnu::always_inline]] inline void apply_before(std::uint64_t end, steady_time now, output& out,
-                                                    F& f);
-    [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
+    void set_members(const configuration& members);
+    void use_members(const configuration& members, std::uint64_t last, steady_time now);
+    [[nodiscard]] result<void> check_change() const;
+    [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
+    [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
+    [[nodiscard]] configuration members_with_disks() const;
 
-    void send_heartbeats(steady_time now, output& out);
-    [[gnu::always_inline]] inline void take_heartbeat(const std::string& from, const message& m,
-                                                      steady_time now, output& out);
-    [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
-                                            std::uint64_t shared, steady_time now, output& out);
-    void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
-    void judge_round(steady_time now, output& out);
-    void begin_reads(steady_time now, output& out);
-    void release_reads(output& out);
-    void fail_reads(output& out);
-    void expire_reads(steady_time now, output& out);
-    result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
-    void ask_leader(steady_time now, output& out);
-    result<void> take_read_answer(const message& m, steady_time now, output& out);
+    void add_read(std::uint64_t number, const std::string& from, steady_time now);
+    void erase_reads(callback<bool(const waiting_read&)> is_over);
 
     [[nodiscard]] bool is_certain(const waiting_read& r) const noexcept {
         return r.is_confirmed && r.index <= commit_;
     }
     [[nodiscard]] nanoseconds shortened(nanoseconds by_my_clock) const noexcept;
     [[nodiscard]] bool has_lease(steady_time now) const noexcept;
-    [[nodiscard]] std::uint64_t clock_value(steady_time now) const noexcept {
-        return clock_base_ + static_cast<std::uint64_t>((now - started_at_).count());
-    }
 
-    [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
-    [[nodiscard]] bool may_hibernate(steady_time now) const noexcept;
-    void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
-    void end_hibernation(steady_time now, output& out);
-    void wake_voters(output& out);
-    [[gnu::always_inline]] void wake(steady_time now, output& out) {
-        active_at_ = std::max(active_at_, now);
-        offered_in_ = 0;
-        if (is_hibernating_) end_hibernation(now, out);
-    }
-
-    [[nodiscard]] const configuration& counted_members() const noexcept;
-    void use_members(steady_time now);
-    void lead_members(steady_time now, output& out);
-    [[nodiscard, gnu::always_inline]] inline const configuration* members_from(
-        std::uint64_t index) const noexcept;
-    [[nodiscard]] const configuration& latest_members() const noexcept;
-    [[nodiscard]] bool has_lost_disk() const noexcept;
-    [[nodiscard]] configuration members_with_disks() const;
-    result<void> check_change() const;
-    [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
-    [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
-    std::uint64_t append_members(configuration members, steady_time now, output& out);
-    [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
-    void change_by_itself(steady_time now, output& out);
-    [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
-
-    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const;
-    void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
-    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all) const;
-    [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
-        return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
-    }
-    [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
-    [[gnu::noinline]] void end_snapshot(std::size_t peer);
-    void continue_snapshot(std::size_t peer, steady_time now, output& out);
-    void expire_snapshots(steady_time now, output& out);
+    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state,
+                                                    std::uint64_t log_term) const;
+    bool complete_arrival();
     void release_state() noexcept;
-    void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);
-    void decline_snapshot(transfer_failure why, steady_time now, output& out);
-    void send_parts(std::size_t peer, steady_time now, output& out);
-    void send_part(peer_progress& p, std::uint64_t offset, std::size_t size, output& out);
-    [[nodiscard]] result<void> check_part(const message& m) const;
-    result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
-                               output& out);
-    result<void> take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
-                                      output& out);
 
     raft_identity identity_;
     raft_options options_;
     rng random_;
     std::uint64_t start_number_ = 0;
-    detail::command_check check_;
+    command_check check_;
 
     std::uint64_t disk_ = 0;
     std::uint64_t cluster_id_ = 0;
     nanoseconds stored_promise_{};
     std::uint64_t term_ = 0;
     std::string vote_;
-    entry_run<Command> log_;
     std::uint64_t base_term_ = 0;
     std::uint64_t commit_ = 0;
     persist_token last_token_ = 0;
@@ -38225,7 +38162,7 @@ private:
     persist_token identity_token_ = 0;
     std::uint64_t durable_ = 0;
     std::vector<write> writes_;
-    detail::record_positions positions_;
+    record_positions positions_;
 
     std::uint64_t applied_ = 0;
     configuration members_;
@@ -38299,6 +38236,541 @@ private:
 
 }
 
+// <coterie/consensus/raft_calls.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+template <class Front>
+class raft_calls : public coterie::detail::call_front<Front> {
+public:
+
+    template <class Token>
+    auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
+                        Token&& token) const {
+        return this->make_call(detail::change_call(std::move(changes)), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto change_member(change_kind what, std::string node, saturated_nanoseconds timeout,
+                       Token&& token) const {
+        return change_members({{what, std::move(node)}}, timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::transfer_call(std::move(node)), timeout,
+                               std::forward<Token>(token));
+    }
+
+protected:
+
+    raft_calls() = default;
+};
+
+}
+
+// <coterie/consensus/raft_mistake.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+enum class COTERIE_DETAIL_DEPRECATED("It has no effect.") raft_mistake : std::uint8_t {
+    vote_not_durable, own_vote_not_durable, campaign_not_durable, vote_cleared_in_term,
+    vote_not_checked, vote_ignores_log, vote_compares_length, votes_counted_twice, pre_vote_is_vote,
+    late_vote_counts, commits_old_term, append_not_durable, own_append_not_durable,
+    overwritten_append_counts, previous_not_checked, truncates_always, commits_unmatched,
+    heartbeat_commits_all, late_answer_counts, refusal_is_answer, second_change_allowed,
+    change_before_commit, joint_commits_by_new, joint_elects_by_new, joint_left_twice,
+    learners_count, removed_leader_counts, empty_disk_votes, unknown_disk_counts,
+    first_leader_by_majority, old_snapshot_installed, snapshot_without_members, parts_mixed,
+    snapshot_keeps_log, read_without_quorum, read_before_commit, read_by_old_round,
+    lease_from_answer, lease_without_drift, lease_kept_in_transfer, lease_forgotten,
+    lease_not_promised, stale_read_unbounded, command_applied_twice, sessions_not_saved,
+    answers_dropped_early, sessions_expire_locally, applied_again
+};
+
+struct no_mistakes {
+    COTERIE_DETAIL_DEPRECATED("It has no effect.")
+    [[nodiscard]] static constexpr bool has(raft_mistake  ) noexcept { return false; }
+};
+
+}
+
+// <coterie/consensus/reused_list.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+template <class T>
+class reused_list {
+public:
+    reused_list() = default;
+    reused_list(const reused_list& other) : all_(other.all_), end_(all_.data() + other.size()) {}
+    reused_list(reused_list&& other) noexcept
+        : all_(std::move(other.all_)), end_(std::exchange(other.end_, nullptr)) {}
+    reused_list& operator=(const reused_list& other) {
+        if (this != &other) *this = reused_list(other);
+        return *this;
+    }
+    reused_list& operator=(reused_list&& other) noexcept {
+        reused_list taken(std::move(other));
+        all_.swap(taken.all_);
+        std::swap(end_, taken.end_);
+        return *this;
+    }
+    ~reused_list() = default;
+
+    [[nodiscard]] T* begin() noexcept { return all_.data(); }
+    [[nodiscard]] T* end() noexcept { return end_; }
+    [[nodiscard]] const T* begin() const noexcept { return all_.data(); }
+    [[nodiscard]] const T* end() const noexcept { return end_; }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return static_cast<std::size_t>(end_ - all_.data());
+    }
+    [[nodiscard]] bool empty() const noexcept { return end_ == all_.data(); }
+    [[nodiscard]] T& operator[](std::size_t i) noexcept { return all_[i]; }
+    [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return all_[i]; }
+    [[nodiscard]] T& front() noexcept { return all_[0]; }
+    [[nodiscard]] const T& front() const noexcept { return all_[0]; }
+    [[nodiscard]] T& back() noexcept { return end_[-1]; }
+    [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
+
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] T& add() {
+        if (end_ == all_.data() + all_.size()) grow();
+        return *end_++;
+    }
+
+    void clear() noexcept {
+        if (end_ - all_.data() > most_kept) shrink();
+        end_ = all_.data();
+    }
+
+private:
+    static constexpr std::ptrdiff_t most_kept = 64;
+
+    [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
+    [[gnu::noinline]] void shrink() noexcept {
+        while (std::ssize(all_) > most_kept) all_.pop_back();
+    }
+
+    std::vector<T> all_;
+    T* end_ = nullptr;
+};
+
+}
+
+// <coterie/consensus/raft_output.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+template <class Command, class Event>
+struct raft_output {
+    reused_list<persist_request<raft_record<Command>>> records;
+    std::optional<snapshot_request<raft_snapshot>> snapshot;
+    reused_list<outgoing<std::string, raft_message<Command>>> messages;
+    std::vector<outgoing_event<Event>> events;
+
+    [[nodiscard]] bool empty() const noexcept {
+        return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
+    }
+
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
+        if (!records.empty()) {
+            for (auto& r : records) limit(r.record.entries);
+            records.clear();
+        }
+        if (!messages.empty()) {
+            for (auto& m : messages) limit(m.message.entries);
+            messages.clear();
+        }
+        if (snapshot.has_value()) drop_snapshot();
+        events.clear();
+    }
+
+private:
+
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void limit(entry_run<Command>& run) noexcept {
+        constexpr std::size_t most = std::size_t{256} << 10;
+        if (run.memory() > most) release(run);
+    }
+    [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
+    [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
+};
+
+}
+
+// <coterie/consensus/basic_raft.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+namespace detail {
+class disk_state;
+class snapshot_check;
+}
+
+template <class C>
+concept replicable = encodable<C> && std::copyable<C> && std::default_initializable<C>;
+
+template <replicable Command, class Event = raft_event, class Mistakes = no_mistakes>
+class basic_raft : detail::raft_state {
+public:
+    using address = std::string;
+    using message = raft_message<Command>;
+    using record = raft_record<Command>;
+    using snapshot = raft_snapshot;
+    using event = Event;
+    using error = raft_errc;
+    using output = raft_output<Command, Event>;
+
+    template <class T>
+    using result = expected<T, raft_errc>;
+
+    template <class Front>
+    using hosted_calls = raft_calls<Front>;
+
+    explicit basic_raft(raft_identity identity, raft_options options = {})
+        : raft_state(std::move(identity), options) {}
+
+    [[nodiscard]] raft_role role() const noexcept { return role_; }
+
+    [[nodiscard]] std::uint64_t term() const noexcept { return term_; }
+
+    [[nodiscard]] const std::string& vote() const noexcept { return vote_; }
+
+    [[nodiscard]] const std::string& leader() const noexcept { return leader_; }
+
+    [[nodiscard]] const std::string& successor() const noexcept { return successor_; }
+
+    [[nodiscard]] std::uint64_t committed() const noexcept { return commit_; }
+
+    [[nodiscard]] std::uint64_t applied() const noexcept { return applied_; }
+
+    [[nodiscard]] const configuration& members() const noexcept { return members_; }
+
+    [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
+
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_of(
+        std::uint64_t index) const noexcept {
+        if (index - log_.first() < log_.size()) return log_.term_at(index);
+        return index + 1 == log_.first() ? base_term_ : 0;
+    }
+
+    [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
+
+    [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
+
+    [[nodiscard]] raft_status status() const {
+        return raft_state::status(log_.first(), last_index());
+    }
+
+    result<std::uint64_t> propose(std::span<const Command> commands, steady_time now, output& out);
+    result<std::uint64_t> propose(const Command& c, steady_time now, output& out) {
+        return propose(std::span(&c, 1), now, out);
+    }
+
+    result<void> forward(std::span<const Command> commands, steady_time now, output& out);
+
+    template <std::invocable<std::uint64_t, const Command&> F>
+    void apply(steady_time now, output& out, F&& f);
+
+    void set_applied(std::uint64_t index, steady_time now, output& out);
+
+    result<std::uint64_t> read(steady_time now, output& out);
+
+    [[nodiscard]] result<void> read_by_lease(steady_time now) const;
+
+    [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const;
+
+    result<void> campaign(steady_time now, output& out);
+
+    result<void> transfer_to(const std::string& node, steady_time now, output& out);
+
+    void forget_leader() noexcept;
+
+    void campaign_after(std::chrono::nanoseconds silence) noexcept {
+        election_at_ = saturating_add(silent_since_, silence);
+    }
+
+    result<std::uint64_t> change_members(std::span<const member_change> changes, change_path path,
+                                         steady_time now, output& out);
+
+    result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
+                                        output& out) {
+        const member_change one{what, std::move(node)};
+        return change_members(std::span(&one, 1), change_path::shortest, now, out);
+    }
+
+    result<std::uint64_t> leave_joint(steady_time now, output& out);
+
+    result<void> force_members(std::vector<std::string> voters, steady_time now, output& out);
+
+    void save_snapshot(std::vector<std::byte> state, steady_time now, output& out);
+
+    result<void> send_snapshot(std::span<const std::byte> state, steady_time now, output& out);
+
+    void decline_snapshot(steady_time now, output& out) {
+        decline_snapshot(transfer_failure::interrupted, now, out);
+    }
+
+    [[nodiscard]] bool is_state_wanted() const noexcept { return is_state_wanted_; }
+
+    [[nodiscard]] bool has_arrived_state() const noexcept { return arriving_.is_ready; }
+
+    [[nodiscard]] std::span<const std::byte> arrived_state() const noexcept {
+        return std::span(arriving_.bytes).subspan(arriving_.state_at);
+    }
+
+    void install_snapshot(steady_time now, output& out);
+
+    [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
+
+    void run_on(const host_traits& host) { raft_state::run_on(host); }
+    void start(steady_time now, output& out);
+    result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
+    void tick(steady_time now, output& out);
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
+    void restore(persist_token token, const snapshot& s) {
+        raft_state::restore(token, s);
+        log_.begin_at(s.index + 1);
+    }
+    void replay(persist_token token, const record& r);
+    void persisted(persist_token token, steady_time now, output& out);
+    void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
+    void met(const std::string& peer, steady_time now, output& out) {
+        const std::size_t at = find(peer);
+        if (at == nobody) return;
+        peers_[at].backoff = {};
+        wake(now, out);
+    }
+
+    std::optional<std::vector<std::string>> take_changed_members() {
+        if (!std::exchange(has_changed_members_, false)) return std::nullopt;
+        return counted_members().members();
+    }
+
+private:
+    friend detail::disk_state;
+    friend detail::snapshot_check;
+    using transfer_failure = detail::transfer_failure;
+
+    static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
+
+    [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t last_term() const noexcept {
+        return log_.empty() ? base_term_ : log_.term_at(last_index());
+    }
+    [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
+        return m.kind == raft_kind::pre_vote || m.kind == raft_kind::vote;
+    }
+    [[nodiscard]] static bool is_from_leader(const message& m) noexcept {
+        return m.kind == raft_kind::append || m.kind == raft_kind::heartbeat ||
+               m.kind == raft_kind::snapshot || m.kind == raft_kind::campaign_now;
+    }
+    [[nodiscard]] static bool is_introduction(const message& m) noexcept {
+        return m.kind == raft_kind::heartbeat_answer && m.term == 0;
+    }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void check_invariants() const noexcept;
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t established_peer(
+        const std::string& from, const message& m) const noexcept;
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool follows(
+        const std::string& node) const noexcept;
+    [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
+                                               steady_time now, output& out);
+    result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
+                                     output& out);
+    [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
+                                             const message& m) const;
+    result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
+                      output& out);
+    void hear_follower(std::size_t peer, steady_time now) noexcept {
+        peers_[peer].heard_at = now;
+        peers_[peer].was_heard = true;
+    }
+    result<void> take_outdated(const std::string& from, const message& m, output& out);
+    result<void> refuse(raft_errc why) noexcept {
+        ++refused_messages_;
+        return unexpected(why);
+    }
+    [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
+                                    persist_token after = 0) {
+        return send_inline(to, kind, out, after);
+    }
+
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline message& send_inline(const std::string& to,
+                                                                 raft_kind kind, output& out,
+                                                                 persist_token after = 0);
+    void tell(raft_event e, output& out, persist_token after = 0) {
+
+        if constexpr (requires { Event::looks_by_itself; })
+            if (e.what == raft_event::kind::committed ||
+                e.what == raft_event::kind::snapshot_wanted ||
+                e.what == raft_event::kind::snapshot_ready)
+                return;
+        if constexpr (std::same_as<Event, raft_event>)
+            out.events.emplace_back(std::move(e), after);
+        else
+            out.events.emplace_back(Event(std::move(e)), after);
+    }
+
+    void tell_committed(std::uint64_t index, output& out) {
+        if constexpr (std::same_as<Event, raft_event>) {
+            raft_event& e = out.events.emplace_back().event;
+            e.what = raft_event::kind::committed;
+            e.index = index;
+        } else {
+            tell({.what = raft_event::kind::committed, .index = index}, out);
+        }
+    }
+
+    void tick_leader(steady_time now, output& out);
+
+    void save_identity(steady_time now, output& out);
+    void draw_cluster_id(steady_time now, output& out);
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool may_draw_cluster_id(
+        std::uint64_t shared_index) const noexcept;
+    [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
+    void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
+    void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_reverted(const std::string& leader,
+                                                              const message& m, output& out);
+    void introduce(const std::string& to, steady_time now, output& out);
+
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void add_write();
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline record& begin_record(output& out);
+    void save_ballot(output& out);
+    void save_entries(std::uint64_t begin, output& out);
+    void cut(std::uint64_t next) noexcept;
+
+    [[nodiscard]] persist_token ballot_written() const noexcept {
+        return ballot_token_ > durable_token_ ? ballot_token_ : 0;
+    }
+
+    void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void hear_leader(const std::string& from,
+                                                             steady_time now, output& out);
+    [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
+    void set_leader(const std::string& leader, output& out);
+
+    [[nodiscard]] bool may_campaign() const noexcept;
+    [[nodiscard]] bool is_alone() const noexcept;
+    void begin_election(raft_role as, bool is_handed_over, steady_time now, output& out);
+    result<void> take_vote_request(const std::string& from, const message& m, steady_time now,
+                                   output& out);
+    message& answer_vote(const std::string& to, const message& asked, persist_token after,
+                         output& out);
+    void count_vote(std::size_t peer, bool yes, steady_time now, output& out);
+    void judge_election(steady_time now, output& out);
+    void lead(steady_time now, output& out);
+    void begin_progress(std::size_t peer, steady_time now) {
+        raft_state::begin_progress(peer, log_.next(), now);
+    }
+    bool hand_over_to(std::size_t peer, output& out);
+
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::size_t> check_commands(
+        std::span<const Command> commands);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::uint64_t> append_commands(
+        std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
+    [[nodiscard]] bool is_stalled(steady_time now) const;
+    template <class Push>
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t append_own(Push&& push, steady_time now,
+                                                                     output& out);
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> check_entries(
+        const message& m) const;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append(const std::string& from,
+                                                                     const message& m,
+                                                                     steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append_answer(std::size_t peer,
+                                                                            const message& m,
+                                                                            steady_time now,
+                                                                            output& out);
+    [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
+                                        output& out);
+    bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
+    bool extend_append(peer_progress& p, message& m, std::uint64_t end);
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline message* unsent_append(
+        const peer_progress& p, output& out) const noexcept;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void answer_append(const std::string& to,
+                                                               std::uint64_t index, output& out);
+    void send_appends(steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void send_all(std::size_t peer, steady_time now, output& out) {
+        if (peer == self_) return;
+        while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
+        }
+    }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void acknowledge(std::size_t peer,
+                                                             std::uint64_t index) noexcept;
+    bool try_commit(steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void set_commit(std::uint64_t index, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void tell_commit(std::size_t peer, output& out);
+    template <class F>
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void apply_before(std::uint64_t end, steady_time now,
+                                                              output& out, F& f);
+    [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
+
+    void send_heartbeats(steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void take_heartbeat(const std::string& from,
+                                                                const message& m, steady_time now,
+                                                                output& out);
+    [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
+                                            std::uint64_t shared, steady_time now, output& out);
+    void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
+    void judge_round(steady_time now, output& out);
+    void begin_reads(steady_time now, output& out);
+    void release_reads(output& out);
+    void fail_reads(output& out);
+    void expire_reads(steady_time now, output& out);
+    result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
+    void ask_leader(steady_time now, output& out);
+    result<void> take_read_answer(const message& m, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t clock_value(steady_time now) const noexcept {
+        return clock_base_ + static_cast<std::uint64_t>((now - started_at_).count());
+    }
+
+    [[nodiscard]] bool has_applied_all() const noexcept { return applied_ == last_index(); }
+    void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
+    void end_hibernation(steady_time now, output& out);
+    void wake_voters(output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void wake(steady_time now, output& out) {
+        active_at_ = std::max(active_at_, now);
+        offered_in_ = 0;
+        if (is_hibernating_) end_hibernation(now, out);
+    }
+
+    [[nodiscard]] const configuration& counted_members() const noexcept;
+    void use_members(steady_time now) {
+        raft_state::use_members(counted_members(), last_index(), now);
+    }
+    void lead_members(steady_time now, output& out);
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
+        std::uint64_t index) const noexcept;
+    [[nodiscard]] const configuration& latest_members() const noexcept;
+    [[nodiscard]] bool has_lost_disk() const noexcept;
+    std::uint64_t append_members(configuration members, steady_time now, output& out);
+    [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
+    void change_by_itself(steady_time now, output& out);
+    [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
+
+    [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const {
+        return raft_state::snapshot_of_applied(std::move(state), term_of(applied_));
+    }
+    void compact(raft_snapshot s, bool keeps_for_all, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t first_kept(const raft_snapshot& s, bool keeps_for_all) const;
+    [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
+        return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
+    }
+    [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
+    [[gnu::noinline]] void end_snapshot(std::size_t peer);
+    void continue_snapshot(std::size_t peer, steady_time now, output& out);
+    void expire_snapshots(steady_time now, output& out);
+    void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);
+    void decline_snapshot(transfer_failure why, steady_time now, output& out);
+    void send_parts(std::size_t peer, steady_time now, output& out);
+    void send_part(peer_progress& p, std::uint64_t offset, std::size_t size, output& out);
+    [[nodiscard]] result<void> check_part(const message& m) const;
+    result<void> take_snapshot(const std::string& from, const message& m, steady_time now,
+                               output& out);
+    result<void> take_snapshot_answer(std::size_t peer, const message& m, steady_time now,
+                                      output& out);
+
+    entry_run<Command> log_;
+};
+
+}
+
 // <coterie/consensus/detail/command_bytes.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
@@ -38352,8 +38824,8 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, gnu::always_inline]] inline bool has_marks_from(const entry_run<Command>& entries,
-                                                             std::uint64_t begin) noexcept {
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_marks_from(
+    const entry_run<Command>& entries, std::uint64_t begin) noexcept {
     return !entries.marks().empty() && entries.marks().back().index >= begin;
 }
 
@@ -38370,7 +38842,7 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, gnu::always_inline]] inline std::size_t bytes_between(
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t bytes_between(
     const entry_run<Command>& entries, std::uint64_t begin, std::uint64_t end) noexcept {
     std::size_t bytes = 0;
     if constexpr (!sized_command<Command>)
@@ -38398,9 +38870,8 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, gnu::always_inline]] inline std::uint64_t end_within(const entry_run<Command>& entries,
-                                                                  std::uint64_t begin,
-                                                                  std::size_t bytes) noexcept {
+[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t end_within(
+    const entry_run<Command>& entries, std::uint64_t begin, std::size_t bytes) noexcept {
     if constexpr (!sized_command<Command>) {
         const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
         if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());
@@ -38596,22 +39067,23 @@ public:
     snapshot_check(const snapshot_check&  ) noexcept {}
     snapshot_check(snapshot_check&& other) noexcept : job_(std::exchange(other.job_, {})) {}
     snapshot_check& operator=(snapshot_check other) noexcept {
-        job_.swap(other.job_);
+        std::swap(job_, other.job_);
         return *this;
     }
     ~snapshot_check() {
-        if (is_in_flight()) wait(job_.front());
+        if (is_in_flight()) wait(*job_);
     }
 
-    [[nodiscard]] bool is_in_flight() const noexcept { return !job_.empty(); }
+    [[nodiscard]] bool is_in_flight() const noexcept { return job_.has_value(); }
 
     [[nodiscard]] steady_time due_at() const noexcept {
-        return is_in_flight() ? job_.front().due_at : steady_time::max();
+        return is_in_flight() ? job_->due_at : steady_time::max();
     }
 
     template <class Raft>
     void begin(const Raft& raft, std::vector<std::byte> state, decoder decodes, steady_time now) {
-        job& j = job_.emplace_back();
+        job_ = coterie::detail::boxed<job>(std::in_place);
+        job& j = *job_;
         j.due_at = saturating_add(now, time_per_byte * static_cast<std::int64_t>(state.size()));
         j.snapshot = raft.snapshot_of_applied(std::move(state));
         j.decodes = decodes;
@@ -38621,8 +39093,8 @@ public:
     template <class Raft>
     [[nodiscard]] bool finish(Raft& raft, steady_time now, typename Raft::output& out) {
         if (!is_in_flight()) return true;
-        std::vector<job> taken = std::exchange(job_, {});
-        job& j = taken.front();
+        coterie::detail::boxed<job> taken = std::exchange(job_, {});
+        job& j = *taken;
         wait(j);
 
         if (j.is_decoded && j.snapshot.index >= raft.log().first())
@@ -38674,7 +39146,7 @@ private:
     static void wait(const job&  ) noexcept {}
 #endif
 
-    std::vector<job> job_;
+    coterie::detail::boxed<job> job_;
 };
 
 }
@@ -39277,7 +39749,7 @@ private:
         if (!stopped_by_) stop_on_exception([&] { settle_running(now, out); });
     }
     void settle_running(steady_time now, output& out);
-    [[gnu::always_inline]] inline void settle_in_memory(steady_time now, output& out);
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
@@ -39623,20 +40095,6 @@ void basic_raft<C, E, M>::lead(steady_time now, output& out) {
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::begin_progress(std::size_t peer, steady_time now) {
-    peer_progress& p = peers_[peer];
-    p = {.name = std::move(p.name),
-         .disk = p.disk,
-         .is_learner = p.is_learner,
-         .next = log_.next(),
-         .window = std::move(p.window),
-         .heard_at = now,
-         .reads_version_2 = p.reads_version_2};
-    p.window.clear();
-    acknowledged_[peer] = 0;
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::forget_leader() noexcept {
     if (options_.leases || role_ != raft_role::follower) return;
     leader_.clear();
@@ -39667,21 +40125,28 @@ bool basic_raft<C, E, M>::hand_over_to(std::size_t peer, output& out) {
     return true;
 }
 
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void detail::raft_state::begin_progress(std::size_t peer, std::uint64_t next,
+                                                            steady_time now) {
+    peer_progress& p = peers_[peer];
+    p = {.name = std::move(p.name),
+         .disk = p.disk,
+         .is_learner = p.is_learner,
+         .next = next,
+         .window = std::move(p.window),
+         .heard_at = now,
+         .reads_version_2 = p.reads_version_2};
+    p.window.clear();
+    acknowledged_[peer] = 0;
+}
+
+#endif
+
 }
 
 // <coterie/consensus/impl/raft/hibernation.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::may_hibernate(steady_time now) const noexcept {
-    const auto has_all = [this](const peer_progress& p) {
-        return p.match == last_index() && (p.told == last_index() || p.name == identity_.name);
-    };
-    return options_.hibernate_after.count() > 0 &&
-           now >= saturating_add(active_at_, options_.hibernate_after) && has_applied_all() &&
-           reads_.empty() && successor_.empty() &&
-           std::all_of(peers_.begin(), peers_.end(), has_all);
-}
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, steady_time now,
@@ -39691,7 +40156,7 @@ void basic_raft<C, E, M>::take_agreement(std::size_t peer, const message& m, ste
     if (agreed_.size() + 1 < peers_.size()) return;
 
     change_by_itself(now, out);
-    if (offered_in_ == 0 || !may_hibernate(now)) return;
+    if (offered_in_ == 0 || !may_hibernate(last_index(), now)) return;
     is_hibernating_ = true;
     heartbeat_at_ = steady_time::max();
 }
@@ -39718,44 +40183,20 @@ void basic_raft<C, E, M>::wake_voters(output& out) {
             (void)send(peers_[i].name, raft_kind::pre_vote, out);
 }
 
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool detail::raft_state::may_hibernate(std::uint64_t last,
+                                                           steady_time now) const noexcept {
+    const auto has_all = [&](const peer_progress& p) {
+        return p.match == last && (p.told == last || p.name == identity_.name);
+    };
+    return options_.hibernate_after.count() > 0 &&
+           now >= saturating_add(active_at_, options_.hibernate_after) && applied_ == last &&
+           reads_.empty() && successor_.empty() &&
+           std::all_of(peers_.begin(), peers_.end(), has_all);
 }
 
-// <coterie/consensus/detail/names.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
-
-[[nodiscard, gnu::always_inline]] inline bool same_name(std::string_view a,
-                                                        std::string_view b) noexcept {
-    std::size_t left = a.size();
-    if (left != b.size()) return false;
-
-    if (left < 4) {
-        for (; left > 0; --left)
-            if (a[left - 1] != b[left - 1]) return false;
-        return true;
-    }
-    if (left < 8)
-        return std::memcmp(a.data() + left - 4, b.data() + left - 4, 4) == 0 &&
-               std::memcmp(a.data(), b.data(), 4) == 0;
-    for (; left > 8; left -= 8)
-        if (std::memcmp(a.data() + left - 8, b.data() + left - 8, 8) != 0) return false;
-    return std::memcmp(a.data(), b.data(), 8) == 0;
-}
-
-[[gnu::always_inline]] inline void copy_name(std::string& to, const std::string& name) {
-    std::size_t left = name.size();
-    if (left != to.size()) return void(to = name);
-    char* const a = to.data();
-    const char* const b = name.data();
-    if (left < 4) {
-        for (; left > 0; --left) a[left - 1] = b[left - 1];
-    } else if (left < 8) {
-        std::memmove(a + left - 4, b + left - 4, 4);
-        std::memmove(a, b, 4);
-    } else {
-        for (; left > 8; left -= 8) std::memmove(a + left - 8, b + left - 8, 8);
-        std::memmove(a, b, 8);
-    }
-}
+#endif
 
 }
 
@@ -39784,27 +40225,6 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
-basic_raft<C, E, M>::basic_raft(raft_identity identity, raft_options options)
-    : identity_(std::move(identity)),
-      options_(options),
-      random_(identity_.boot, "raft " + identity_.name) {
-    COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_name);
-    COTERIE_DETAIL_REQUIRE_VALID(options_);
-
-    constexpr std::size_t most = ~std::size_t{0} / 2;
-    options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
-    options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::run_on(const host_traits& host) {
-    if (identity_.boot == 0) identity_.boot = host.boot;
-
-    random_ = rng(identity_.boot, "raft " + identity_.name, host.instance);
-    check_.run_on(host, options_);
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::check_invariants() const noexcept {
     COTERIE_ASSERT(log_.first() <= applied_ + 1 && applied_ <= commit_ && commit_ <= last_index());
     COTERIE_ASSERT(durable_ <= last_index());
@@ -39817,36 +40237,8 @@ void basic_raft<C, E, M>::check_invariants() const noexcept {
 }
 
 template <replicable C, class E, class M>
-std::size_t basic_raft<C, E, M>::find(std::string_view name) const noexcept {
-    std::size_t at = 0;
-    for (const peer_progress& p : peers_) {
-        if (detail::same_name(p.name, name)) return at;
-        ++at;
-    }
-    return nobody;
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::start(steady_time now, output& out) {
-    started_at_ = now;
-    start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
-                        last_token_)() |
-                    1;
-
-    clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
-    last_read_ = (random_() ^ start_number_) >> 2;
-
-    if (applied_ == 0 && !identity_.first_voters.empty()) {
-        std::vector<std::string> voters = identity_.first_voters;
-        std::sort(voters.begin(), voters.end());
-        voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
-        members_ = {.voters = std::move(voters),
-                    .election_rule = identity_.election_rule,
-                    .commit_rule = identity_.commit_rule};
-    }
-
-    if (last_token_ != 0)
-        promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+    note_start(now);
 
     if (disk_ != 0 && last_index() > 0) skipped_terms_ = start_number_ >> 48;
     const bool is_new_disk = disk_ == 0;
@@ -39921,16 +40313,37 @@ std::optional<steady_time> basic_raft<C, E, M>::next_deadline() const noexcept {
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-template <replicable C, class E, class M>
-raft_status basic_raft<C, E, M>::status() const {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL detail::raft_state::raft_state(raft_identity identity, raft_options options)
+    : identity_(std::move(identity)),
+      options_(options),
+      random_(identity_.boot, "raft " + identity_.name) {
+    COTERIE_ASSERT(!identity_.name.empty() && identity_.name.size() <= max_name);
+    COTERIE_DETAIL_REQUIRE_VALID(options_);
+
+    constexpr std::size_t most = ~std::size_t{0} / 2;
+    options_.max_snapshot_bytes = std::min(options_.max_snapshot_bytes, most);
+    options_.max_uncommitted_bytes = std::min(options_.max_uncommitted_bytes, most / 2);
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::run_on(const host_traits& host) {
+    if (identity_.boot == 0) identity_.boot = host.boot;
+
+    random_ = rng(identity_.boot, "raft " + identity_.name, host.instance);
+    check_.run_on(host, options_);
+}
+
+COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
+                                                           std::uint64_t last) const {
     raft_status s{
         .role = role_,
         .term = term_,
         .leader = leader_,
         .committed = commit_,
         .applied = applied_,
-        .first = log_.first(),
-        .last = last_index(),
+        .first = first,
+        .last = last,
         .durable = durable_,
         .members = {},
         .uncommitted_bytes = waiting_bytes_,
@@ -39956,12 +40369,12 @@ raft_status basic_raft<C, E, M>::status() const {
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
         if (i == self_) continue;
-        const std::uint64_t has = p.new_disk != 0 ? 0 : std::min(p.match, last_index());
+        const std::uint64_t has = p.new_disk != 0 ? 0 : std::min(p.match, last);
         s.followers.push_back({.node = p.name,
                                .state = p.state,
                                .is_learner = p.is_learner,
                                .matched = has,
-                               .lag = last_index() - has,
+                               .lag = last - has,
                                .silent_for = latest - p.heard_at});
         if (p.state != progress_state::snapshot) continue;
         const bool is_in_memory = p.transfer.next() != 0;
@@ -39972,6 +40385,37 @@ raft_status basic_raft<C, E, M>::status() const {
     return s;
 }
 
+COTERIE_DETAIL_DECL void detail::raft_state::note_start(steady_time now) {
+    started_at_ = now;
+    start_number_ = rng(coterie::detail::start_number(identity_.name, identity_.boot, now), "raft",
+                        last_token_)() |
+                    1;
+
+    clock_base_ = (random_() ^ start_number_) >> 2 | detail::version_2_bit;
+    last_read_ = (random_() ^ start_number_) >> 2;
+
+    if (applied_ == 0 && !identity_.first_voters.empty()) {
+        std::vector<std::string> voters = identity_.first_voters;
+        std::sort(voters.begin(), voters.end());
+        voters.erase(std::unique(voters.begin(), voters.end()), voters.end());
+        members_ = {.voters = std::move(voters),
+                    .election_rule = identity_.election_rule,
+                    .commit_rule = identity_.commit_rule};
+    }
+
+    if (last_token_ != 0)
+        promised_until_ = saturating_add(now, std::max(stored_promise_, own_promise()));
+}
+
+COTERIE_DETAIL_DECL detail::raft_state::raft_state(const raft_state&) = default;
+COTERIE_DETAIL_DECL detail::raft_state::raft_state(raft_state&&) noexcept = default;
+COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(const raft_state&) = default;
+COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(raft_state&&) noexcept =
+    default;
+COTERIE_DETAIL_DECL detail::raft_state::~raft_state() = default;
+
+#endif
+
 }
 
 // <coterie/consensus/impl/raft/members.hpp>
@@ -39981,30 +40425,6 @@ template <replicable C, class E, class M>
 const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
     const bool has_applied_old = applied_ + 1 >= first_of_term_;
     return role_ == raft_role::leader && has_applied_old ? members_ : latest_members();
-}
-
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::use_members(steady_time now) {
-    const configuration& members = counted_members();
-    update_members(peers_, members, std::max<std::uint64_t>(last_index(), 1), now);
-    self_ = find(identity_.name);
-    has_changed_members_ = true;
-    std::vector<std::string> names;
-    acknowledged_.clear();
-    for (const peer_progress& p : peers_) {
-        names.push_back(p.name);
-        acknowledged_.push_back(p.match);
-    }
-    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-        return members.is_voter(name) && detail::disk_number(members, name) == 0;
-    });
-    auto quorums = quorum_config::of(members, names);
-    COTERIE_ASSERT(quorums.has_value());
-    quorums_ = *std::move(quorums);
-
-    proving_ = {};
-    lease_ = {};
-    granted_ = refused_ = {};
 }
 
 template <replicable C, class E, class M>
@@ -40043,64 +40463,6 @@ template <replicable C, class E, class M>
 const configuration& basic_raft<C, E, M>::latest_members() const noexcept {
     const configuration* const later = members_from(applied_ + 1);
     return later == nullptr ? members_ : *later;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
-    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
-    const bool is_pending = applied_ < pending_change_;
-    if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
-    return {};
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::is_down(const std::string& name, steady_time now) const noexcept {
-    const std::size_t at = find(name);
-    if (at == nobody || at == self_) return at == nobody;
-    return peers_[at].new_disk != 0 ||
-           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::check_responding(const configuration& next, steady_time now) const
-    -> result<void> {
-    const auto stays = [&](const member_disk& d) {
-        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
-    };
-    if (!options_.checks_changes ||
-        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
-        return {};
-
-    for (const std::vector<std::string>& voters :
-         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
-          detail::heard_among(next, next.outgoing)}) {
-        quorum::node_set kept, up, responding;
-        for (unsigned i = 0; i < voters.size(); ++i) {
-            const std::string& name = voters[i];
-            const bool is_new = next.disk_of(name) == nullptr;
-            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
-            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
-            if (!is_replaced || p->new_disk != 0) kept.insert(i);
-            if (is_replaced || (!is_new && is_down(name, now))) continue;
-
-            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
-            up.insert(i);
-            if (is_new || name == identity_.name ||
-                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
-                responding.insert(i);
-        }
-        const auto quorums = quorum_config::of({.voters = voters,
-                                                .election_rule = next.election_rule,
-                                                .commit_rule = next.commit_rule},
-                                               voters);
-        if (!quorums.has_value()) continue;
-
-        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
-            return unexpected(raft_errc::no_quorum);
-        if (!quorums->is_commit_quorum(responding)) return unexpected(raft_errc::change_pending);
-    }
-    return {};
 }
 
 template <replicable C, class E, class M>
@@ -40165,15 +40527,6 @@ void basic_raft<C, E, M>::change_by_itself(steady_time now, output& out) {
 }
 
 template <replicable C, class E, class M>
-configuration basic_raft<C, E, M>::members_with_disks() const {
-    std::vector<member_disk> heard;
-    for (const peer_progress& p : peers_)
-        if (p.disk != 0 && (members_.disks.empty() || p.match >= pending_change_))
-            heard.push_back({p.name, p.disk});
-    return add_disks(members_, heard);
-}
-
-template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::relearn(const peer_progress& p, steady_time now, output& out) {
     if (options_.on_lost_disk != lost_disk::relearns || members_.is_joint() ||
         members_.disk_of(p.name) == nullptr || !check_change().has_value())
@@ -40208,6 +40561,102 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     tell({.what = raft_event::kind::majority_forced}, out, last_token_);
     return {};
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& members,
+                                                         std::uint64_t last, steady_time now) {
+    update_members(peers_, members, std::max<std::uint64_t>(last, 1), now);
+    self_ = find(identity_.name);
+    has_changed_members_ = true;
+    std::vector<std::string> names;
+    acknowledged_.clear();
+    for (const peer_progress& p : peers_) {
+        names.push_back(p.name);
+        acknowledged_.push_back(p.match);
+    }
+    has_unheard_ = std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+        return members.is_voter(name) && detail::disk_number(members, name) == 0;
+    });
+    auto quorums = quorum_config::of(members, names);
+    COTERIE_ASSERT(quorums.has_value());
+    quorums_ = *std::move(quorums);
+
+    proving_ = {};
+    lease_ = {};
+    granted_ = refused_ = {};
+}
+
+COTERIE_DETAIL_DECL auto detail::raft_state::check_change() const -> result<void> {
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (!successor_.empty()) return unexpected(raft_errc::handing_over);
+    const bool is_pending = applied_ < pending_change_;
+    if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
+    return {};
+}
+
+COTERIE_DETAIL_DECL bool detail::raft_state::is_down(const std::string& name,
+                                                     steady_time now) const noexcept {
+    const std::size_t at = find(name);
+    if (at == nobody || at == self_) return at == nobody;
+    return peers_[at].new_disk != 0 ||
+           now >= saturating_add(peers_[at].heard_at, options_.election_timeout);
+}
+
+COTERIE_DETAIL_DECL auto detail::raft_state::check_responding(const configuration& next,
+                                                              steady_time now) const
+    -> result<void> {
+    const auto stays = [&](const member_disk& d) {
+        return d.number == 0 || (detail::has_name(next.voters, d.node) && next.counts(d.node));
+    };
+    if (!options_.checks_changes ||
+        std::all_of(members_.disks.begin(), members_.disks.end(), stays))
+        return {};
+
+    for (const std::vector<std::string>& voters :
+         {next.is_joint() ? next.voters : detail::heard_among(next, next.voters),
+          detail::heard_among(next, next.outgoing)}) {
+        quorum::node_set kept, up, responding;
+        for (unsigned i = 0; i < voters.size(); ++i) {
+            const std::string& name = voters[i];
+            const bool is_new = next.disk_of(name) == nullptr;
+            const peer_progress* const p = is_new ? nullptr : &peers_[find(name)];
+            const bool is_replaced = !is_new && detail::disk_number(next, name) == 0;
+            if (!is_replaced || p->new_disk != 0) kept.insert(i);
+            if (is_replaced || (!is_new && is_down(name, now))) continue;
+
+            if (!is_new && now >= saturating_add(p->stored_at, options_.election_timeout)) continue;
+            up.insert(i);
+            if (is_new || name == identity_.name ||
+                (p->was_heard && now - p->heard_at <= 3 * options_.heartbeat_interval))
+                responding.insert(i);
+        }
+        const auto quorums = quorum_config::of({.voters = voters,
+                                                .election_rule = next.election_rule,
+                                                .commit_rule = next.commit_rule},
+                                               voters);
+        if (!quorums.has_value()) continue;
+
+        if (quorums->votes(kept, {}) != vote_result::won || !quorums->is_commit_quorum(up))
+            return unexpected(raft_errc::no_quorum);
+        if (!quorums->is_commit_quorum(responding)) return unexpected(raft_errc::change_pending);
+    }
+    return {};
+}
+
+COTERIE_DETAIL_DECL configuration detail::raft_state::members_with_disks() const {
+    std::vector<member_disk> heard;
+    for (const peer_progress& p : peers_)
+        if (p.disk != 0 && (members_.disks.empty() || p.match >= pending_change_))
+            heard.push_back({p.name, p.disk});
+    return add_disks(members_, heard);
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::set_members(const configuration& members) {
+    members_ = configuration(members);
+}
+
+#endif
 
 }
 
@@ -40526,25 +40975,6 @@ void basic_raft<C, E, M>::persisted(persist_token token, steady_time now, output
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::restore(persist_token token, const snapshot& s) {
-    last_token_ = durable_token_ = token;
-    disk_ = s.disk;
-    cluster_id_ = s.cluster_id;
-    stored_promise_ = s.promise;
-    term_ = s.term;
-    vote_ = s.vote;
-    log_.begin_at(s.index + 1);
-    base_term_ = s.log_term;
-    commit_ = applied_ = s.index;
-    members_ = s.members;
-    arriving_ = {.index = s.index,
-                 .log_term = s.log_term,
-                 .bytes = s.state,
-                 .members = {},
-                 .is_installed = true};
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     last_token_ = durable_token_ = token;
     if (r.disk != 0) disk_ = r.disk;
@@ -40571,6 +41001,27 @@ void basic_raft<C, E, M>::replay(persist_token token, const record& r) {
     commit_ = std::max(commit_, std::min(r.commit, last_index()));
 }
 
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void detail::raft_state::restore(persist_token token, const raft_snapshot& s) {
+    last_token_ = durable_token_ = token;
+    disk_ = s.disk;
+    cluster_id_ = s.cluster_id;
+    stored_promise_ = s.promise;
+    term_ = s.term;
+    vote_ = s.vote;
+    base_term_ = s.log_term;
+    commit_ = applied_ = s.index;
+    set_members(s.members);
+    arriving_ = {.index = s.index,
+                 .log_term = s.log_term,
+                 .bytes = s.state,
+                 .members = {},
+                 .is_installed = true};
+}
+
+#endif
+
 }
 
 // <coterie/consensus/impl/raft/reads.hpp>
@@ -40583,7 +41034,7 @@ void basic_raft<C, E, M>::send_heartbeats(steady_time now, output& out) {
     heartbeat_at_ = saturating_add(now, options_.heartbeat_interval);
     for (peer_progress& p : peers_)
         if (p.match == last_index()) p.stored_at = now;
-    if (!may_hibernate(now)) {
+    if (!may_hibernate(last_index(), now)) {
         offered_in_ = 0;
     } else if (offered_in_ == 0) {
         offered_in_ = round_;
@@ -40719,8 +41170,7 @@ auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint
     if (leader_.empty()) return unexpected(raft_errc::not_leader);
     if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
     const std::uint64_t number = ++last_read_;
-    reads_.push_back(
-        {.number = number, .from = {}, .ends_at = saturating_add(now, options_.election_timeout)});
+    add_read(number, {}, now);
     if (role_ != raft_role::leader) {
         ask_leader(now, out);
     } else {
@@ -40750,7 +41200,7 @@ void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::release_reads(output& out) {
-    std::erase_if(reads_, [&](const waiting_read& r) {
+    erase_reads([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
             if (r.index > applied_) return false;
@@ -40773,7 +41223,7 @@ void basic_raft<C, E, M>::fail_reads(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
-    std::erase_if(reads_, [&](const waiting_read& r) {
+    erase_reads([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
         if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
         return true;
@@ -40788,9 +41238,7 @@ auto basic_raft<C, E, M>::take_read(const std::string& from, const message& m, s
         return {};
     }
     wake(now, out);
-    reads_.push_back({.number = m.number,
-                      .from = from,
-                      .ends_at = saturating_add(now, options_.election_timeout)});
+    add_read(m.number, from, now);
     begin_reads(now, out);
     return {};
 }
@@ -40815,19 +41263,6 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
 }
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::shortened(nanoseconds by_my_clock) const noexcept -> nanoseconds {
-    const nanoseconds::rep drift = options_.max_drift_ppm;
-    return by_my_clock / (1'000'000 + drift) * (1'000'000 - drift);
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_lease(steady_time now) const noexcept {
-    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0;
-    return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
-           now < saturating_add(led_from_, shortened(lease_));
-}
-
-template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
     if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
     if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
@@ -40843,6 +41278,34 @@ auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_ti
     if (age > shortened(max_age)) return unexpected(raft_errc::too_old);
     return {};
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL auto detail::raft_state::shortened(nanoseconds by_my_clock) const noexcept
+    -> nanoseconds {
+    const nanoseconds::rep drift = options_.max_drift_ppm;
+    return by_my_clock / (1'000'000 + drift) * (1'000'000 - drift);
+}
+
+COTERIE_DETAIL_DECL bool detail::raft_state::has_lease(steady_time now) const noexcept {
+    const bool is_handing_over = handed_over_at_ >= commit_ && handed_over_at_ != 0;
+    return role_ == raft_role::leader && lease_.count() > 0 && !is_handing_over &&
+           now < saturating_add(led_from_, shortened(lease_));
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::add_read(std::uint64_t number, const std::string& from,
+                                                      steady_time now) {
+    reads_.push_back({.number = number,
+                      .from = from,
+                      .ends_at = saturating_add(now, options_.election_timeout)});
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::erase_reads(
+    callback<bool(const waiting_read&)> is_over) {
+    std::erase_if(reads_, [&](const waiting_read& r) { return is_over(r); });
+}
+
+#endif
 
 }
 
@@ -41222,7 +41685,7 @@ void basic_raft<C, E, M>::apply_members(std::uint64_t after, steady_time now, ou
     for (std::size_t mark = log_.marks_until(after);
          mark < log_.marks().size() && log_.marks()[mark].index <= applied_; ++mark) {
         if (log_.marks()[mark].kind != entry_kind::members) continue;
-        members_ = log_.marks()[mark].members;
+        set_members(log_.marks()[mark].members);
         has_changed = true;
         tell({.what = raft_event::kind::members_changed, .index = log_.marks()[mark].index}, out);
     }
@@ -41278,8 +41741,9 @@ void basic_raft<C, E, M>::set_leader(const std::string& leader, output& out) {
     tell({.what = raft_event::kind::leader_changed, .index = term_, .node = leader}, out);
 }
 
-template <replicable C, class E, class M>
-void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void detail::raft_state::wait_for_leader(steady_time now) {
     is_hibernating_ = false;
     silent_since_ = now;
     const nanoseconds t = options_.election_timeout;
@@ -41288,9 +41752,8 @@ void basic_raft<C, E, M>::wait_for_leader(steady_time now) {
     election_at_ = saturating_add(now, t + nanoseconds(more));
 }
 
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
-                                       steady_time now) const noexcept {
+COTERIE_DETAIL_DECL bool detail::raft_state::has_promised(const std::string& candidate,
+                                                          steady_time now) const noexcept {
 
     if (!leader_.empty() && leader_ == candidate) return false;
     if (now < promised_until_) return true;
@@ -41299,6 +41762,8 @@ bool basic_raft<C, E, M>::has_promised(const std::string& candidate,
     return now < (role_ == raft_role::leader ? saturating_add(quorum_at_, options_.election_timeout)
                                              : led_until_);
 }
+
+#endif
 
 }
 
@@ -41309,21 +41774,6 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::save_snapshot(std::vector<std::byte> state, steady_time now,
                                         output& out) {
     compact(snapshot_of_applied(std::move(state)), false, now, out);
-}
-
-template <replicable C, class E, class M>
-raft_snapshot basic_raft<C, E, M>::snapshot_of_applied(std::vector<std::byte> state) const {
-    raft_snapshot s{.disk = disk_,
-                    .term = term_,
-                    .vote = vote_,
-                    .index = applied_,
-                    .log_term = term_of(applied_),
-                    .members = members_,
-                    .state = {},
-                    .cluster_id = cluster_id_,
-                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
-    s.state = std::move(state);
-    return s;
 }
 
 template <replicable C, class E, class M>
@@ -41417,14 +41867,6 @@ void basic_raft<C, E, M>::expire_snapshots(steady_time now, output& out) {
 }
 
 template <replicable C, class E, class M>
-void basic_raft<C, E, M>::release_state() noexcept {
-    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& p) {
-            return p.state == progress_state::snapshot && p.transfer.next() != 0;
-        }))
-        leaving_ = {};
-}
-
-template <replicable C, class E, class M>
 void basic_raft<C, E, M>::end_snapshot(std::size_t peer) {
     peer_progress& p = peers_[peer];
     if (p.match + 1 < log_.first()) return;
@@ -41498,7 +41940,7 @@ void basic_raft<C, E, M>::send_part(peer_progress& p, std::uint64_t offset, std:
     m.size = leaving_.bytes.size();
     m.sum = leaving_.sum;
     const auto part = std::span(leaving_.bytes).subspan(static_cast<std::size_t>(offset), size);
-    m.part.assign(part.begin(), part.end());
+    writer(m.part).raw(part);
 }
 
 template <replicable C, class E, class M>
@@ -41563,19 +42005,7 @@ auto basic_raft<C, E, M>::take_snapshot(const std::string& from, const message& 
         answer.sum = m.sum;
         return {};
     }
-    reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
-    auto members = codec<configuration>::decode(r);
-    const bool is_whole = crc32c(a.bytes) == m.sum;
-    if (!is_whole || !members.has_value()) {
-
-        ++refused_messages_;
-        a = {};
-        return {};
-    }
-    a.members = *std::move(members);
-    a.state_at = r.offset();
-    a.is_ready = true;
-    tell({.what = raft_event::kind::snapshot_ready, .index = a.index}, out);
+    if (complete_arrival()) tell({.what = raft_event::kind::snapshot_ready, .index = a.index}, out);
     return {};
 }
 
@@ -41612,6 +42042,49 @@ void basic_raft<C, E, M>::install_snapshot(steady_time now, output& out) {
     if (!leader_.empty() && leader_ != identity_.name) answer_append(leader_, a.index, out);
     release_reads(out);
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL raft_snapshot detail::raft_state::snapshot_of_applied(
+    std::vector<std::byte> state, std::uint64_t log_term) const {
+    raft_snapshot s{.disk = disk_,
+                    .term = term_,
+                    .vote = vote_,
+                    .index = applied_,
+                    .log_term = log_term,
+                    .members = members_,
+                    .state = {},
+                    .cluster_id = cluster_id_,
+                    .promise = cluster_id_ == 0 ? nanoseconds() : stored_promise_};
+    s.state = std::move(state);
+    return s;
+}
+
+COTERIE_DETAIL_DECL void detail::raft_state::release_state() noexcept {
+    if (std::none_of(peers_.begin(), peers_.end(), [](const peer_progress& p) {
+            return p.state == progress_state::snapshot && p.transfer.next() != 0;
+        }))
+        leaving_ = {};
+}
+
+COTERIE_DETAIL_DECL bool detail::raft_state::complete_arrival() {
+    arriving_snapshot& a = arriving_;
+    reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
+    auto members = codec<configuration>::decode(r);
+    const bool is_whole = crc32c(a.bytes) == a.sum;
+    if (!is_whole || !members.has_value()) {
+
+        ++refused_messages_;
+        a = {};
+        return false;
+    }
+    a.members = *std::move(members);
+    a.state_at = r.offset();
+    a.is_ready = true;
+    return true;
+}
+
+#endif
 
 }
 
@@ -41655,7 +42128,7 @@ auto basic_replicated<S, M>::enqueue(std::span<const typename S::command> comman
     const std::uint64_t number = first_ + (before - begin_);
     for (const auto& c : commands) requests_.push_back({c});
     const auto take_back = [&](raft_errc why) {
-        requests_.resize(before, request{{}, true});
+        while (requests_.size() > before) requests_.pop_back();
         return unexpected(why);
     };
     if (session_ == 0) {
@@ -43488,7 +43961,7 @@ void record_log<Files>::collect(std::span<const std::byte> record) {
     constexpr std::size_t header_size = detail::record_frame::header_size;
     const std::size_t begin = collected_.size();
     collected_.resize(begin + header_size);
-    collected_.insert(collected_.end(), record.begin(), record.end());
+    collected_.insert(collected_.end(), record.data(), record.data() + record.size());
     detail::record_frame{.number = next_,
                          .size = static_cast<std::uint32_t>(record.size()),
                          .unsynced = static_cast<std::uint32_t>(next_ - synced_),
@@ -45220,9 +45693,7 @@ public:
 
     void drop(std::uint64_t question) { calls_.erase(question); }
 
-    bool take_back(std::uint64_t owner) {
-        return std::erase_if(queue_, [&](const queued& q) { return q.owner == owner; }) > 0;
-    }
+    bool take_back(std::uint64_t owner);
 
     void close(std::uint64_t owner, steady_time now);
 
@@ -45352,7 +45823,9 @@ private:
     bool is_renewing_ = false;
 };
 
-inline void session::send(std::uint64_t question, call& c, steady_time now) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void session::send(std::uint64_t question, call& c, steady_time now) {
     const request_kind what = c.asked.what;
 
     constexpr std::uint64_t most = std::uint64_t{1} << 62;
@@ -45379,7 +45852,7 @@ inline void session::send(std::uint64_t question, call& c, steady_time now) {
                          .via = channel::stream});
 }
 
-inline std::uint64_t session::begin(call c, steady_time now) {
+COTERIE_DETAIL_DECL std::uint64_t session::begin(call c, steady_time now) {
     if (salt_ == 0) {
 
         salt_ =
@@ -45392,7 +45865,7 @@ inline std::uint64_t session::begin(call c, steady_time now) {
     return question;
 }
 
-inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
+COTERIE_DETAIL_DECL void session::retry_later(call& c, bool may_be_done, steady_time now) {
     c.is_sent = false;
     c.may_be_done |= may_be_done;
 
@@ -45416,7 +45889,7 @@ inline void session::retry_later(call& c, bool may_be_done, steady_time now) {
     expect(now);
 }
 
-inline std::uint64_t session::ask(std::uint64_t owner, request q, steady_time now) {
+COTERIE_DETAIL_DECL std::uint64_t session::ask(std::uint64_t owner, request q, steady_time now) {
     store_message m{.number = ~std::uint64_t{0}, .asked = std::move(q)};
     const bool fits = detail::can_travel(m, host_);
     if (fits && waiting() < options_.max_waiting)
@@ -45426,11 +45899,11 @@ inline std::uint64_t session::ask(std::uint64_t owner, request q, steady_time no
     return next_question_++;
 }
 
-inline void session::give_back(std::uint64_t owner, transaction t, steady_time now) {
+COTERIE_DETAIL_DECL void session::give_back(std::uint64_t owner, transaction t, steady_time now) {
     begin({.asked = {.what = request_kind::commit, .changes = std::move(t)}, .owner = owner}, now);
 }
 
-inline bool session::is_final(call& c, store_errc error) const noexcept {
+COTERIE_DETAIL_DECL bool session::is_final(call& c, store_errc error) const noexcept {
     if (c.asked.what == request_kind::renew)
         return error == store_errc::none || error == store_errc::no_lease;
     if (error != store_errc::misconfigured)
@@ -45440,7 +45913,7 @@ inline bool session::is_final(call& c, store_errc error) const noexcept {
     return c.misfits == ~std::uint64_t{0} >> (bits - std::min(bits, options_.servers.size()));
 }
 
-inline void session::receive(const store_message& m, steady_time now) {
+COTERIE_DETAIL_DECL void session::receive(const store_message& m, steady_time now) {
     const auto at = calls_.find(m.number / sends);
     if (!m.is_answer || at == calls_.end()) return;
     call& c = at->second;
@@ -45468,12 +45941,12 @@ inline void session::receive(const store_message& m, steady_time now) {
     if (!queue_.empty()) want_lease(now);
 }
 
-inline void session::lose_server(const std::string& server, steady_time now) {
+COTERIE_DETAIL_DECL void session::lose_server(const std::string& server, steady_time now) {
     for (auto& [question, c] : calls_)
         if (c.is_sent && options_.servers[c.server] == server) retry_later(c, true, now);
 }
 
-inline void session::retry_due(steady_time now) {
+COTERIE_DETAIL_DECL void session::retry_due(steady_time now) {
     check_at_ = steady_time::max();
     bool is_stuck = false;
     for (auto at = calls_.begin(); at != calls_.end();) {
@@ -45503,7 +45976,7 @@ inline void session::retry_due(steady_time now) {
     if (is_stuck) abandon_lease(now);
 }
 
-inline void session::tick(steady_time now) {
+COTERIE_DETAIL_DECL void session::tick(steady_time now) {
     if (lease_.number() != 0 && !lease_.is_held(now)) lose_lease();
     if (lease_.number() != 0 && now >= lease_.renew_at() && !is_renewing_) {
         is_renewing_ = true;
@@ -45522,7 +45995,7 @@ inline void session::tick(steady_time now) {
     if (!queue_.empty()) want_lease(now);
 }
 
-inline std::optional<steady_time> session::next_deadline() const {
+COTERIE_DETAIL_DECL std::optional<steady_time> session::next_deadline() const {
     steady_time next = check_at_;
     const auto at = [&next](steady_time t) { next = std::min(next, t); };
     if (!queue_.empty()) at(queue_.front().until);
@@ -45533,7 +46006,7 @@ inline std::optional<steady_time> session::next_deadline() const {
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
-inline void session::want_lease(steady_time now) {
+COTERIE_DETAIL_DECL void session::want_lease(steady_time now) {
     if (lease_.number() != 0 || std::exchange(is_asking_, true)) return;
     begin({.asked = {.what = request_kind::grant,
                      .ttl = options_.lease.ttl,
@@ -45541,7 +46014,7 @@ inline void session::want_lease(steady_time now) {
           now);
 }
 
-inline void session::finish_grant(const call& c, reply answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::finish_grant(const call& c, reply answer, steady_time now) {
     is_asking_ = false;
     if (answer.error == store_errc::none && is_too_short(answer.ttl)) {
         revoke(answer.lease, now);
@@ -45564,7 +46037,8 @@ inline void session::finish_grant(const call& c, reply answer, steady_time now) 
     report(0, request_kind::grant, std::move(answer));
 }
 
-inline void session::check_revision(const call& c, const reply& answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& answer,
+                                                 steady_time now) {
     if (c.asked.what == request_kind::poll || answer.error != store_errc::none) return;
     highest_ = std::max(highest_, answer.revision);
     newest_ = std::max(newest_, answer.revision);
@@ -45578,7 +46052,7 @@ inline void session::check_revision(const call& c, const reply& answer, steady_t
             {.asked = {.what = request_kind::list, .keys = {.key = options_.marks + '0'}}}, now);
 }
 
-inline void session::lose_lease() {
+COTERIE_DETAIL_DECL void session::lose_lease() {
     ++lost_leases_;
     lease_.end();
     is_renewing_ = false;
@@ -45596,21 +46070,21 @@ inline void session::lose_lease() {
     next_lane_ = 0;
 }
 
-inline void session::revoke(std::uint64_t number, steady_time when) {
+COTERIE_DETAIL_DECL void session::revoke(std::uint64_t number, steady_time when) {
     expect(when);
     calls_.emplace(next_question_++, call{.asked = {.what = request_kind::revoke, .lease = number},
                                           .retry_at = when,
                                           .until = saturating_add(when, options_.timeout)});
 }
 
-inline void session::abandon_lease(steady_time now) {
+COTERIE_DETAIL_DECL void session::abandon_lease(steady_time now) {
     const std::uint64_t number = lease_.number();
     if (number == 0) return;
     lose_lease();
     revoke(number, saturating_add(now, options_.lease.stop_time));
 }
 
-inline void session::close(std::uint64_t owner, steady_time now) {
+COTERIE_DETAIL_DECL void session::close(std::uint64_t owner, steady_time now) {
     const std::uint64_t number = lease_.number();
     lease_.end();
     is_asking_ = is_renewing_ = false;
@@ -45621,7 +46095,7 @@ inline void session::close(std::uint64_t owner, steady_time now) {
     begin({.asked = {.what = request_kind::revoke, .lease = number}, .owner = owner}, now);
 }
 
-inline void session::commit(std::uint64_t owner, transaction t, steady_time now) {
+COTERIE_DETAIL_DECL void session::commit(std::uint64_t owner, transaction t, steady_time now) {
     if (waiting() >= options_.max_waiting) return report_commit(owner, store_errc::unavailable);
     store_message m{.asked = {.what = request_kind::commit, .changes = std::move(t)}};
 
@@ -45632,7 +46106,7 @@ inline void session::commit(std::uint64_t owner, transaction t, steady_time now)
     send_queued(now);
 }
 
-inline void session::send_queued(steady_time now) {
+COTERIE_DETAIL_DECL void session::send_queued(steady_time now) {
     if (!lease_.is_held(now)) return;
     for (std::size_t i = 0; !queue_.empty() && i < options_.max_transactions;) {
         if (i == lanes_.size()) lanes_.emplace_back().name = next_lane_++;
@@ -45656,8 +46130,8 @@ inline void session::send_queued(steady_time now) {
     }
 }
 
-inline void session::send_marked(std::size_t i, std::uint64_t owner, transaction t,
-                                 steady_time now) {
+COTERIE_DETAIL_DECL void session::send_marked(std::size_t i, std::uint64_t owner, transaction t,
+                                              steady_time now) {
     lane& l = lanes_[i];
     l.is_busy = true;
     ++l.count;
@@ -45672,7 +46146,8 @@ inline void session::send_marked(std::size_t i, std::uint64_t owner, transaction
           now);
 }
 
-inline bool session::send_unmarked(std::uint64_t owner, transaction t, steady_time now) {
+COTERIE_DETAIL_DECL bool session::send_unmarked(std::uint64_t owner, transaction t,
+                                                steady_time now) {
     if (has_leases(t)) return false;
     const steady_time until = saturating_add(now, options_.timeout);
     expect(until);
@@ -45684,7 +46159,7 @@ inline bool session::send_unmarked(std::uint64_t owner, transaction t, steady_ti
     return true;
 }
 
-inline bool session::read_mark(reply& answer, lane& l) {
+COTERIE_DETAIL_DECL bool session::read_mark(reply& answer, lane& l) {
     const key_value mark = answer.keys.empty() ? key_value{} : std::move(answer.keys.back());
     if (!answer.keys.empty()) answer.keys.pop_back();
     const bool is_first_done = l.refusal && mark.value == std::to_string(l.count - 1);
@@ -45695,7 +46170,7 @@ inline bool session::read_mark(reply& answer, lane& l) {
     return true;
 }
 
-inline void session::finish_transaction(const call& c, reply answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::finish_transaction(const call& c, reply answer, steady_time now) {
     lane& l = lanes_[c.lane];
     const bool may_be_done = c.may_be_done || l.refusal;
     if (answer.error == store_errc::no_lease) {
@@ -45736,7 +46211,8 @@ inline void session::finish_transaction(const call& c, reply answer, steady_time
     send_queued(now);
 }
 
-inline void session::finish(std::uint64_t question, const call& c, reply answer, steady_time now) {
+COTERIE_DETAIL_DECL void session::finish(std::uint64_t question, const call& c, reply answer,
+                                         steady_time now) {
     switch (c.asked.what) {
         case request_kind::grant: return finish_grant(c, std::move(answer), now);
         case request_kind::renew:
@@ -45753,6 +46229,12 @@ inline void session::finish(std::uint64_t question, const call& c, reply answer,
             if (question != check_) report(c.owner, c.asked.what, std::move(answer), question);
     }
 }
+
+COTERIE_DETAIL_DECL bool session::take_back(std::uint64_t owner) {
+    return std::erase_if(queue_, [&](const queued& q) { return q.owner == owner; }) > 0;
+}
+
+#endif
 
 }
 
@@ -45984,7 +46466,7 @@ class lock_task {
 public:
     lock_task(std::vector<std::string> names, std::string value, const wait_limit& limit)
         : value_(std::move(value)), limit_(limit) {
-        std::ranges::sort(names);
+        std::sort(names.begin(), names.end());
         for (std::string& name : names)
             if (places_.empty() || places_.back().name != name)
                 places_.push_back({.name = std::move(name)});
@@ -46097,7 +46579,9 @@ private:
     client_event why_;
 };
 
-inline void lock_task::leave(client_event why, const task_context& c) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void lock_task::leave(client_event why, const task_context& c) {
     if (is_ending()) return;
     why_ = std::move(why);
     c.drop();
@@ -46116,7 +46600,7 @@ inline void lock_task::leave(client_event why, const task_context& c) {
         tell_why(c);
 }
 
-inline void lock_task::give_places_back(const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::give_places_back(const task_context& c) {
     constexpr std::size_t most = 100;
     transaction all;
     for (; !places_.empty() && all.then.size() < most; places_.pop_back())
@@ -46126,7 +46610,7 @@ inline void lock_task::give_places_back(const task_context& c) {
     c.give_back(std::move(all));
 }
 
-inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::pass(std::uint64_t revision, const task_context& c) {
 
     if (at_ + 1 == places_.size() && revision == places_[at_].created) places_[at_].seen = revision;
     if (++at_ < places_.size()) return enter(c);
@@ -46134,7 +46618,7 @@ inline void lock_task::pass(std::uint64_t revision, const task_context& c) {
     check_place(c);
 }
 
-inline void lock_task::check_place(const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::check_place(const task_context& c) {
     while (at_ < places_.size() && places_[at_].seen != 0) ++at_;
     if (at_ < places_.size()) {
         step_ = step::checking;
@@ -46151,7 +46635,7 @@ inline void lock_task::check_place(const task_context& c) {
     c.tell(std::move(e));
 }
 
-inline void lock_task::take(const session_result& r, const task_context& c) {
+COTERIE_DETAIL_DECL void lock_task::take(const session_result& r, const task_context& c) {
     const reply& a = r.answer;
 
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
@@ -46193,6 +46677,8 @@ inline void lock_task::take(const session_result& r, const task_context& c) {
         default: return;
     }
 }
+
+#endif
 
 }
 
@@ -46420,7 +46906,9 @@ private:
     bool is_done_ = false;
 };
 
-inline void registration_task::take(const session_result& r, const task_context& c) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void registration_task::take(const session_result& r, const task_context& c) {
     const store_errc error = r.answer.error;
     const bool is_refused = error != store_errc::none && error != store_errc::unavailable;
     if (r.what == request_kind::grant) {
@@ -46441,6 +46929,8 @@ inline void registration_task::take(const session_result& r, const task_context&
     else
         c.tell({.what = client_event::committed, .revision = modified_});
 }
+
+#endif
 
 }
 
@@ -46485,7 +46975,7 @@ public:
     [[nodiscard]] static std::optional<steady_time> next_deadline() noexcept { return {}; }
 
 private:
-    using fingerprints = std::map<std::string, std::uint64_t>;
+    using fingerprints = std::map<std::string, std::uint64_t, std::less<>>;
 
     void list(const task_context& c) const { c.ask({.what = request_kind::list, .keys = keys_}); }
     void poll(const task_context& c) const {
@@ -46579,53 +47069,65 @@ struct worker_times {
         return std::max(mark, earliest);
     }
 
-    [[nodiscard]] worker_times with_used(span used) const {
-        worker_times next{.mark = std::max(mark, used.until), .unused = {}};
-        const auto keep = [&next](sys_milliseconds from, sys_milliseconds until) {
-            if (from < until) next.unused.push_back({.from = from, .until = until});
-        };
-        for (const span& gap : unused) {
-            const sys_milliseconds until = std::min(gap.until, mark);
-            keep(gap.from, std::min(until, used.from));
-            keep(std::max(gap.from, used.until), until);
-        }
-        keep(mark, used.from);
+    [[nodiscard]] worker_times with_used(span used) const;
 
-        while (next.unused.size() > max_unused)
-            next.unused.erase(std::ranges::min_element(
-                next.unused, {}, [](const span& gap) { return gap.until - gap.from; }));
-        return next;
-    }
+    [[nodiscard]] std::string unused_text() const;
 
-    [[nodiscard]] std::string unused_text() const {
-        std::string text;
-        for (const span& gap : unused) {
-            if (!text.empty()) text += ' ';
-            text += std::to_string(gap.from.time_since_epoch().count());
-            text += ' ';
-            text += std::to_string(gap.until.time_since_epoch().count());
-        }
-        return text;
-    }
-
-    [[nodiscard]] static std::vector<span> read_unused(std::string_view text) {
-        std::vector<sys_milliseconds> bounds;
-        while (!text.empty() && bounds.size() < 2 * max_unused) {
-            const std::string_view word = text.substr(0, text.find(' '));
-            text.remove_prefix(std::min(word.size() + 1, text.size()));
-            std::int64_t count = 0;
-            const auto [end, error] =
-                std::from_chars(word.data(), word.data() + word.size(), count);
-            if (error != std::errc() || end != word.data() + word.size() || count < 0) return {};
-            bounds.emplace_back(std::chrono::milliseconds(count));
-        }
-        if (!text.empty() || bounds.size() % 2 != 0 || !std::ranges::is_sorted(bounds)) return {};
-        std::vector<span> spans;
-        for (std::size_t i = 0; i < bounds.size(); i += 2)
-            spans.push_back({.from = bounds[i], .until = bounds[i + 1]});
-        return spans;
-    }
+    [[nodiscard]] static std::vector<span> read_unused(std::string_view text);
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL worker_times worker_times::with_used(span used) const {
+    worker_times next{.mark = std::max(mark, used.until), .unused = {}};
+    const auto keep = [&next](sys_milliseconds from, sys_milliseconds until) {
+        if (from < until) next.unused.push_back({.from = from, .until = until});
+    };
+    for (const span& gap : unused) {
+        const sys_milliseconds until = std::min(gap.until, mark);
+        keep(gap.from, std::min(until, used.from));
+        keep(std::max(gap.from, used.until), until);
+    }
+    keep(mark, used.from);
+
+    while (next.unused.size() > max_unused)
+        next.unused.erase(std::ranges::min_element(
+            next.unused, {}, [](const span& gap) { return gap.until - gap.from; }));
+    return next;
+}
+
+COTERIE_DETAIL_DECL std::string worker_times::unused_text() const {
+    std::string text;
+    for (const span& gap : unused) {
+        if (!text.empty()) text += ' ';
+        text += std::to_string(gap.from.time_since_epoch().count());
+        text += ' ';
+        text += std::to_string(gap.until.time_since_epoch().count());
+    }
+    return text;
+}
+
+COTERIE_DETAIL_DECL std::vector<worker_times::span> worker_times::read_unused(
+    std::string_view text) {
+    std::array<sys_milliseconds, 2 * max_unused> bounds;
+    std::size_t size = 0;
+    while (!text.empty() && size < bounds.size()) {
+        const std::string_view word = text.substr(0, text.find(' '));
+        text.remove_prefix(std::min(word.size() + 1, text.size()));
+        std::int64_t count = 0;
+        const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), count);
+        if (error != std::errc() || end != word.data() + word.size() || count < 0) return {};
+        bounds[size++] = sys_milliseconds(std::chrono::milliseconds(count));
+    }
+    if (!text.empty() || size % 2 != 0 || !std::is_sorted(bounds.data(), bounds.data() + size))
+        return {};
+    std::vector<span> spans;
+    for (std::size_t i = 0; i < size; i += 2)
+        spans.push_back({.from = bounds[i], .until = bounds[i + 1]});
+    return spans;
+}
+
+#endif
 
 }
 
@@ -46663,35 +47165,10 @@ public:
     worker_task(worker_options options, const wait_limit& limit, rng random)
         : options_(std::move(options)), limit_(limit), random_(random) {}
 
-    void advance(const task_context& c) {
-        const lease& own = c.store.own();
-        if (step_ == step::done) return;
-        if (lease_ != 0 && own.number() != lease_) return lose(c);
-        if (c.now >= wait_end()) return leave(limit_.end(own.is_held(c.now), has_rested_), c);
-        held_.advance(c);
-        if (step_ == step::outside) {
-            if (!own.is_held(c.now)) return c.store.want_lease(c.now);
-            lease_ = own.number();
-            return look(c);
-        }
-        if (c.now < next_at_) return;
-        next_at_ = steady_time::max();
-        if (step_ == step::resting) {
-            c.drop();
-            look(c);
-        } else if (step_ == step::held) {
-            extend(c);
-        }
-    }
+    void advance(const task_context& c);
     void take(const session_result& r, const task_context& c);
 
-    void take_held(const session_result& r, const task_context& c) {
-        std::optional<client_event> lost = held_.take(r, c);
-        if (!lost) return;
-        finish(*std::move(lost), c);
-        c.give_back({.when = {{.key = key_of(worker_), .modified = modified_}},
-                     .then = {erase(key_of(worker_) + ".holder")}});
-    }
+    void take_held(const session_result& r, const task_context& c);
     void stop(const task_context& c);
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
@@ -46825,7 +47302,9 @@ private:
     client_event why_;
 };
 
-inline auto worker_task::read(const std::vector<key_value>& keys) const
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL auto worker_task::read(const std::vector<key_value>& keys) const
     -> std::map<std::uint64_t, record> {
     std::map<std::uint64_t, record> all;
     for (const key_value& k : keys) {
@@ -46857,7 +47336,7 @@ inline auto worker_task::read(const std::vector<key_value>& keys) const
     return all;
 }
 
-inline void worker_task::choose(const reply& all, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::choose(const reply& all, const task_context& c) {
     const std::map<std::uint64_t, record> known = read(all.keys);
     wall_ = c.wall;
 
@@ -46895,21 +47374,22 @@ inline void worker_task::choose(const reply& all, const task_context& c) {
     claim(n, {}, c);
 }
 
-inline void worker_task::claim(std::uint64_t worker, const record& as, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::claim(std::uint64_t worker, const record& as,
+                                            const task_context& c) {
     step_ = step::claiming;
     worker_ = worker;
-    claimed_ = as.times;
+    claimed_ = worker_times(as.times);
     latest_ = from_;
     asked_until_ = from_ + rounded_up(options_.ahead);
     const std::string key = key_of(worker);
     transaction t = reserve(asked_until_);
-    t.when = {{.key = key, .modified = as.modified}, absent(key + ".holder")};
+    t.when = std::vector<condition>{{.key = key, .modified = as.modified}, absent(key + ".holder")};
     t.then.push_back(put(key + ".holder", options_.value, own_lease));
     is_committing_ = true;
     c.commit(std::move(t));
 }
 
-inline void worker_task::extend(const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::extend(const task_context& c) {
 
     const auto give_up = [&](const char* reason) {
         latest_ = std::max(latest_, until_);
@@ -46928,9 +47408,11 @@ inline void worker_task::extend(const task_context& c) {
     c.commit(reserve(until));
 }
 
-inline void worker_task::stop(const task_context& c) { leave({.what = client_event::released}, c); }
+COTERIE_DETAIL_DECL void worker_task::stop(const task_context& c) {
+    leave({.what = client_event::released}, c);
+}
 
-inline void worker_task::leave(client_event why, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::leave(client_event why, const task_context& c) {
     if (step_ == step::done || std::exchange(is_ending_, true)) return;
     why_ = std::move(why);
     next_at_ = steady_time::max();
@@ -46941,7 +47423,7 @@ inline void worker_task::leave(client_event why, const task_context& c) {
     give_back(c);
 }
 
-inline void worker_task::give_back(const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::give_back(const task_context& c) {
     if (modified_ == 0) return finish(why_, c);
     step_ = step::leaving;
     follow_wall(c);
@@ -46950,7 +47432,7 @@ inline void worker_task::give_back(const task_context& c) {
     c.give_back(std::move(t));
 }
 
-inline void worker_task::take(const session_result& r, const task_context& c) {
+COTERIE_DETAIL_DECL void worker_task::take(const session_result& r, const task_context& c) {
     const reply& a = r.answer;
     if (lease_ != 0 && c.store.own().number() != lease_) return lose(c);
     if (r.what == request_kind::grant) {
@@ -46985,6 +47467,37 @@ inline void worker_task::take(const session_result& r, const task_context& c) {
         default: return;
     }
 }
+
+COTERIE_DETAIL_DECL void worker_task::advance(const task_context& c) {
+    const lease& own = c.store.own();
+    if (step_ == step::done) return;
+    if (lease_ != 0 && own.number() != lease_) return lose(c);
+    if (c.now >= wait_end()) return leave(limit_.end(own.is_held(c.now), has_rested_), c);
+    held_.advance(c);
+    if (step_ == step::outside) {
+        if (!own.is_held(c.now)) return c.store.want_lease(c.now);
+        lease_ = own.number();
+        return look(c);
+    }
+    if (c.now < next_at_) return;
+    next_at_ = steady_time::max();
+    if (step_ == step::resting) {
+        c.drop();
+        look(c);
+    } else if (step_ == step::held) {
+        extend(c);
+    }
+}
+
+COTERIE_DETAIL_DECL void worker_task::take_held(const session_result& r, const task_context& c) {
+    std::optional<client_event> lost = held_.take(r, c);
+    if (!lost) return;
+    finish(*std::move(lost), c);
+    c.give_back({.when = {{.key = key_of(worker_), .modified = modified_}},
+                 .then = {erase(key_of(worker_) + ".holder")}});
+}
+
+#endif
 
 }
 
@@ -47136,6 +47649,7 @@ private:
     template <class Use>
     entries::iterator with(entries::iterator at, steady_time now, output& out, Use&& use);
     entries::iterator advance(entries::iterator at, steady_time now, output& out);
+    entries::iterator reschedule(entries::iterator at);
     void advance_due(steady_time now, output& out);
     void settle(steady_time now, output& out);
     void take(session_result& r, steady_time now, output& out);
@@ -47150,27 +47664,56 @@ private:
     std::uint64_t next_ = 1;
 };
 
-inline std::uint64_t client::begin(task t, steady_time now, output& out) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+template <class Use>
+auto client::with(entries::iterator at, steady_time now, output& out, Use&& use)
+    -> entries::iterator {
+    const detail::task_context c{session_, at->first, now, out.events, at->second.question, wall_};
+    std::visit([&](auto& t) { use(t, c); }, at->second.what);
+    return reschedule(at);
+}
+
+COTERIE_DETAIL_DECL auto client::reschedule(entries::iterator at) -> entries::iterator {
+    entry& e = at->second;
+    bool is_done = false;
+    steady_time due = steady_time::max();
+    std::visit(
+        [&](const auto& t) {
+            is_done = t.is_done();
+            if (!is_done) due = t.next_deadline().value_or(due);
+        },
+        e.what);
+    if (due != e.due) {
+        if (e.due != steady_time::max()) due_.erase({e.due, at->first});
+        if (due != steady_time::max()) due_.emplace(due, at->first);
+        e.due = due;
+    }
+    return is_done ? tasks_.erase(at) : std::next(at);
+}
+
+COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output& out) {
     const std::uint64_t number = next_++;
     advance(tasks_.emplace(number, entry{.what = std::move(t)}).first, now, out);
     settle(now, out);
     return number;
 }
 
-inline std::uint64_t client::lock_all(std::vector<std::string> names, lock_options options,
-                                      steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::lock_all(std::vector<std::string> names,
+                                                   lock_options options, steady_time now,
+                                                   output& out) {
     if (names.empty() || !std::ranges::all_of(names, is_lock_name))
         return answer({.what = event::failed, .error = store_errc::invalid}, out);
     const detail::wait_limit limit(options.wait, session_.options(), now);
     return begin(detail::lock_task(std::move(names), std::move(options.value), limit), now, out);
 }
 
-inline std::uint64_t client::watch(key_range keys, std::uint64_t after, steady_time now,
-                                   output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::watch(key_range keys, std::uint64_t after,
+                                                steady_time now, output& out) {
     return begin(detail::watch_task(std::move(keys), after), now, out);
 }
 
-inline std::uint64_t client::read(key_range keys, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::read(key_range keys, steady_time now, output& out) {
     const std::uint64_t number = next_;
     const std::uint64_t question =
         session_.ask(number, {.what = request_kind::list, .keys = std::move(keys)}, now);
@@ -47178,19 +47721,19 @@ inline std::uint64_t client::read(key_range keys, steady_time now, output& out) 
     return begin(single_request{.until = until, .question = question}, now, out);
 }
 
-inline std::uint64_t client::commit(transaction t, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::commit(transaction t, steady_time now, output& out) {
     session_.commit(next_, std::move(t), now);
     return begin(single_request(), now, out);
 }
 
-inline std::uint64_t client::guarded(std::uint64_t lock, transaction t, steady_time now,
-                                     output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::guarded(std::uint64_t lock, transaction t,
+                                                  steady_time now, output& out) {
     if (!holds(lock, now)) return answer({.what = event::refused}, out);
     find_lock(lock)->guard(t);
     return commit(std::move(t), now, out);
 }
 
-inline void client::end(std::uint64_t number, steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::end(std::uint64_t number, steady_time now, output& out) {
     const auto at = tasks_.find(number);
     if (at == tasks_.end()) return;
     with(at, now, out, [](auto& t, const detail::task_context& c) {
@@ -47199,7 +47742,7 @@ inline void client::end(std::uint64_t number, steady_time now, output& out) {
     settle(now, out);
 }
 
-inline std::uint64_t client::close(steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t client::close(steady_time now, output& out) {
     tasks_.clear();
     due_.clear();
     lease_ = 0;
@@ -47208,12 +47751,12 @@ inline std::uint64_t client::close(steady_time now, output& out) {
                  out);
 }
 
-inline bool client::holds(std::uint64_t lock, steady_time now) const {
+COTERIE_DETAIL_DECL bool client::holds(std::uint64_t lock, steady_time now) const {
     const detail::lock_task* const t = find_lock(lock);
     return t != nullptr && t->is_held() && session_.own().is_held(now);
 }
 
-inline client_status client::status() const {
+COTERIE_DETAIL_DECL client_status client::status() const {
     return {.lease = session_.own().number(),
             .lost_leases = session_.lost_leases(),
             .requests = session_.sent(),
@@ -47221,47 +47764,26 @@ inline client_status client::status() const {
             .tasks = tasks_.size()};
 }
 
-inline auto client::receive(const std::string&  , const message& m, steady_time now,
-                            output& out) -> expected<void, error> {
+COTERIE_DETAIL_DECL auto client::receive(const std::string&  , const message& m,
+                                         steady_time now, output& out) -> expected<void, error> {
     if (!m.is_answer) return unexpected(client_errc::not_an_answer);
     session_.receive(m, now);
     settle(now, out);
     return {};
 }
 
-inline std::optional<steady_time> client::next_deadline() const {
+COTERIE_DETAIL_DECL std::optional<steady_time> client::next_deadline() const {
     const std::optional<steady_time> next = session_.next_deadline();
     if (due_.empty() || (next && *next <= due_.begin()->first)) return next;
     return due_.begin()->first;
 }
 
-template <class Use>
-auto client::with(entries::iterator at, steady_time now, output& out, Use&& use)
-    -> entries::iterator {
-    const std::uint64_t number = at->first;
-    entry& e = at->second;
-    const detail::task_context c{session_, number, now, out.events, e.question, wall_};
-    return std::visit(
-        [&](auto& t) {
-            use(t, c);
-            const steady_time due =
-                t.is_done() ? steady_time::max() : t.next_deadline().value_or(steady_time::max());
-            if (due != e.due) {
-                if (e.due != steady_time::max()) due_.erase({e.due, number});
-                if (due != steady_time::max()) due_.emplace(due, number);
-                e.due = due;
-            }
-            return t.is_done() ? tasks_.erase(at) : std::next(at);
-        },
-        e.what);
-}
-
-inline auto client::advance(entries::iterator at, steady_time now, output& out)
+COTERIE_DETAIL_DECL auto client::advance(entries::iterator at, steady_time now, output& out)
     -> entries::iterator {
     return with(at, now, out, [](auto& t, const detail::task_context& c) { t.advance(c); });
 }
 
-inline void client::advance_due(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::advance_due(steady_time now, output& out) {
     if (due_.empty() || due_.begin()->first > now) return;
     std::vector<std::uint64_t> numbers;
     for (const auto& [when, number] : due_) {
@@ -47272,7 +47794,7 @@ inline void client::advance_due(steady_time now, output& out) {
         if (const auto at = tasks_.find(number); at != tasks_.end()) advance(at, now, out);
 }
 
-inline void client::settle(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::settle(steady_time now, output& out) {
     session_.tick(now);
     do {
         for (session_result& r : std::exchange(session_.results(), {})) take(r, now, out);
@@ -47285,7 +47807,7 @@ inline void client::settle(steady_time now, output& out) {
     session_.messages().clear();
 }
 
-inline void client::take(session_result& r, steady_time now, output& out) {
+COTERIE_DETAIL_DECL void client::take(session_result& r, steady_time now, output& out) {
     const auto tell = [&r](auto& t, const detail::task_context& c) {
         if constexpr (requires { t.take(r, c); }) t.take(r, c);
     };
@@ -47303,7 +47825,7 @@ inline void client::take(session_result& r, steady_time now, output& out) {
         });
 }
 
-inline void client::tell_result(entries::iterator at, session_result& r, output& out) {
+COTERIE_DETAIL_DECL void client::tell_result(entries::iterator at, session_result& r, output& out) {
     if (at->second.due != steady_time::max()) due_.erase({at->second.due, at->first});
     client_event e{.what = event::failed,
                    .number = r.owner,
@@ -47320,6 +47842,8 @@ inline void client::tell_result(entries::iterator at, session_result& r, output&
     tasks_.erase(at);
     out.events.push_back({std::move(e)});
 }
+
+#endif
 
 }
 
@@ -47532,13 +48056,22 @@ void keyspace::for_each_limit(keyspace_limits& l, Use&& visit) {
     }
 }
 
-inline request keyspace::set_limits(keyspace_limits limits) {
+template <class Use>
+void keyspace::for_each(const key_range& keys, Use&& use) const {
+    for (auto at = entries_.lower_bound(keys.key); at != entries_.end() && keys.contains(at->first);
+         ++at)
+        use(*at);
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL request keyspace::set_limits(keyspace_limits limits) {
     transaction t{.then = {coordination::put({}, std::string(limits_tag))}};
     for_each_limit(limits, [&t](std::uint64_t value) { t.when.push_back({{}, value}); });
     return {.what = request_kind::commit, .changes = std::move(t)};
 }
 
-inline reply keyspace::take_limits(const std::vector<condition>& values) {
+COTERIE_DETAIL_DECL reply keyspace::take_limits(const std::vector<condition>& values) {
     keyspace_limits limits;
     std::size_t count = 0;
     for_each_limit(limits, [&](std::uint64_t& value) {
@@ -47551,7 +48084,7 @@ inline reply keyspace::take_limits(const std::vector<condition>& values) {
     return answer_with(store_errc::none);
 }
 
-inline reply keyspace::apply(const request& q) {
+COTERIE_DETAIL_DECL reply keyspace::apply(const request& q) {
     if (sets_limits(q)) return take_limits(q.changes.when);
     switch (q.what) {
         case request_kind::grant: return grant(q);
@@ -47573,7 +48106,7 @@ inline reply keyspace::apply(const request& q) {
     }
 }
 
-inline reply keyspace::grant(const request& q) {
+COTERIE_DETAIL_DECL reply keyspace::grant(const request& q) {
     if (q.lease == 0 || q.ttl <= q.ttl.zero()) return answer_with(store_errc::invalid);
     if (leases_.size() >= limits_.max_leases && !leases_.contains(q.lease))
         return answer_with(store_errc::too_large);
@@ -47584,7 +48117,7 @@ inline reply keyspace::grant(const request& q) {
     return {.revision = revision_, .lease = q.lease, .ttl = granted.ttl};
 }
 
-inline reply keyspace::end_lease(std::uint64_t number) {
+COTERIE_DETAIL_DECL reply keyspace::end_lease(std::uint64_t number) {
     const auto at = leases_.find(number);
     if (at == leases_.end()) return answer_with(store_errc::no_lease);
     const std::set<std::string> keys = std::move(at->second.keys);
@@ -47594,7 +48127,7 @@ inline reply keyspace::end_lease(std::uint64_t number) {
     return answer_with(store_errc::none);
 }
 
-inline store_errc keyspace::judge_room(const transaction& t) const {
+COTERIE_DETAIL_DECL store_errc keyspace::judge_room(const transaction& t) const {
     std::size_t added = 0;
     std::size_t removed = 0;
     for (const change& c : t.then) {
@@ -47609,7 +48142,7 @@ inline store_errc keyspace::judge_room(const transaction& t) const {
                : store_errc::none;
 }
 
-inline store_errc keyspace::judge(const transaction& t) const {
+COTERIE_DETAIL_DECL store_errc keyspace::judge(const transaction& t) const {
     if (t.when.size() > limits_.max_changes || t.then.size() > limits_.max_changes ||
         bytes_of(t) > limits_.max_request_bytes)
         return store_errc::too_large;
@@ -47621,7 +48154,7 @@ inline store_errc keyspace::judge(const transaction& t) const {
     return store_errc::none;
 }
 
-inline reply keyspace::commit(const transaction& t) {
+COTERIE_DETAIL_DECL reply keyspace::commit(const transaction& t) {
     if (const store_errc error = judge(t); error != store_errc::none) return answer_with(error);
     const auto modified = [this](const std::string& key) {
         const auto at = entries_.find(key);
@@ -47650,7 +48183,7 @@ inline reply keyspace::commit(const transaction& t) {
     return answer_with(store_errc::none);
 }
 
-inline void keyspace::put(const change& c) {
+COTERIE_DETAIL_DECL void keyspace::put(const change& c) {
     const auto [at, is_new] = entries_.try_emplace(c.key);
     entry& e = at->second;
     if (is_new)
@@ -47668,7 +48201,7 @@ inline void keyspace::put(const change& c) {
     remember(found(*at));
 }
 
-inline void keyspace::erase(const std::string& key) {
+COTERIE_DETAIL_DECL void keyspace::erase(const std::string& key) {
     const auto at = entries_.find(key);
     if (at == entries_.end()) return;
     if (const auto holder = leases_.find(at->second.lease); holder != leases_.end())
@@ -47678,7 +48211,7 @@ inline void keyspace::erase(const std::string& key) {
     entries_.erase(at);
 }
 
-inline void keyspace::remember(key_value change) {
+COTERIE_DETAIL_DECL void keyspace::remember(key_value change) {
     history_bytes_ += bytes_of(change.key, change.value);
     history_.push_back(std::move(change));
     while (history_.front().modified != revision_ &&
@@ -47691,14 +48224,7 @@ inline void keyspace::remember(key_value change) {
     }
 }
 
-template <class Use>
-void keyspace::for_each(const key_range& keys, Use&& use) const {
-    for (auto at = entries_.lower_bound(keys.key); at != entries_.end() && keys.contains(at->first);
-         ++at)
-        use(*at);
-}
-
-inline reply keyspace::read(const request& q) const {
+COTERIE_DETAIL_DECL reply keyspace::read(const request& q) const {
     switch (q.what) {
         case request_kind::list: return list(q.keys);
         case request_kind::preceding: return preceding(q.keys.key, q.revision);
@@ -47707,7 +48233,7 @@ inline reply keyspace::read(const request& q) const {
     }
 }
 
-inline reply keyspace::list(const key_range& keys) const {
+COTERIE_DETAIL_DECL reply keyspace::list(const key_range& keys) const {
     std::size_t bytes = 0;
     for_each(keys, [&](const auto& e) { bytes += bytes_of(e.first, e.second.value); });
     if (bytes > limits_.max_answer_bytes) return answer_with(store_errc::too_large);
@@ -47716,7 +48242,8 @@ inline reply keyspace::list(const key_range& keys) const {
     return all;
 }
 
-inline reply keyspace::preceding(const std::string& key, std::uint64_t revision) const {
+COTERIE_DETAIL_DECL reply keyspace::preceding(const std::string& key,
+                                              std::uint64_t revision) const {
 
     const std::size_t folder = key.rfind('/') + 1;
     const bool is_queue = key.substr(folder).starts_with('~');
@@ -47731,18 +48258,18 @@ inline reply keyspace::preceding(const std::string& key, std::uint64_t revision)
     return one;
 }
 
-inline auto keyspace::changes_after(std::uint64_t revision) const {
+COTERIE_DETAIL_DECL auto keyspace::changes_after(std::uint64_t revision) const {
     return std::partition_point(history_.begin(), history_.end(),
                                 [&](const key_value& c) { return c.modified <= revision; });
 }
 
-inline bool keyspace::has_news(const key_range& keys, std::uint64_t after) const {
+COTERIE_DETAIL_DECL bool keyspace::has_news(const key_range& keys, std::uint64_t after) const {
     return after < forgotten_ || std::any_of(
                                      changes_after(after), history_.end(),
                                      [&](const key_value& c) { return keys.contains(c.key); });
 }
 
-inline reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
+COTERIE_DETAIL_DECL reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
     if (after < forgotten_) {
         reply all = list(keys);
         all.is_whole = all.error == store_errc::none;
@@ -47753,6 +48280,8 @@ inline reply keyspace::poll(const key_range& keys, std::uint64_t after) const {
                  [&](const key_value& c) { return keys.contains(c.key); });
     return news;
 }
+
+#endif
 
 }
 
@@ -47965,7 +48494,9 @@ private:
     steady_time polls_until_ = steady_time::max();
 };
 
-inline server_status server::status() const {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL server_status server::status() const {
     return {.revision = keys().revision(),
             .keys = keys().size(),
             .leases = keys().leases().size(),
@@ -47973,7 +48504,7 @@ inline server_status server::status() const {
             .refused = refused_};
 }
 
-inline void server::start(steady_time now, output&  ) {
+COTERIE_DETAIL_DECL void server::start(steady_time now, output&  ) {
     if (others_ != nullptr) return;
 
     const auto passed = std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch());
@@ -47981,12 +48512,12 @@ inline void server::start(steady_time now, output&  ) {
     look_after_leases(true, now);
 }
 
-inline std::uint64_t server::ask(request q, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t server::ask(request q, steady_time now, output& out) {
     return begin({.from = {}, .number = 0, .asked = std::move(q), .until = now}, now, out);
 }
 
-inline auto server::receive(const std::string& from, const message& m, steady_time now, output& out)
-    -> expected<void, error> {
+COTERIE_DETAIL_DECL auto server::receive(const std::string& from, const message& m, steady_time now,
+                                         output& out) -> expected<void, error> {
     if (m.is_answer || m.asked.what == request_kind::expire || from.empty()) {
         ++refused_;
         return unexpected(server_errc::not_a_request);
@@ -47995,7 +48526,7 @@ inline auto server::receive(const std::string& from, const message& m, steady_ti
     return {};
 }
 
-inline std::uint64_t server::begin(waiting_request w, steady_time now, output& out) {
+COTERIE_DETAIL_DECL std::uint64_t server::begin(waiting_request w, steady_time now, output& out) {
     const std::uint64_t number = next_++;
     const request_kind what = w.asked.what;
     const bool is_poll = what == request_kind::poll;
@@ -48028,7 +48559,7 @@ inline std::uint64_t server::begin(waiting_request w, steady_time now, output& o
     return number;
 }
 
-inline std::optional<std::uint64_t> server::take_name(std::uint64_t name) {
+COTERIE_DETAIL_DECL std::optional<std::uint64_t> server::take_name(std::uint64_t name) {
     const auto at = names_.find(name);
     if (at == names_.end()) return std::nullopt;
     const std::uint64_t number = at->second;
@@ -48036,7 +48567,7 @@ inline std::optional<std::uint64_t> server::take_name(std::uint64_t name) {
     return number;
 }
 
-inline void server::confirmed(std::uint64_t name, bool is_readable, output& out) {
+COTERIE_DETAIL_DECL void server::confirmed(std::uint64_t name, bool is_readable, output& out) {
     const auto number = take_name(name);
     const auto at = waiting_.find(number.value_or(0));
     if (at == waiting_.end()) return;
@@ -48045,7 +48576,7 @@ inline void server::confirmed(std::uint64_t name, bool is_readable, output& out)
            out);
 }
 
-inline void server::finish(std::uint64_t number, reply answer, output& out) {
+COTERIE_DETAIL_DECL void server::finish(std::uint64_t number, reply answer, output& out) {
     const auto at = waiting_.find(number);
     if (at == waiting_.end()) return;
     const waiting_request w = std::move(at->second);
@@ -48069,7 +48600,7 @@ inline void server::finish(std::uint64_t number, reply answer, output& out) {
     }
 }
 
-inline void server::changed(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void server::changed(steady_time now, output& out) {
     polls_until_ = steady_time::max();
     for (auto at = waiting_.begin(); at != waiting_.end();) {
         auto& [number, w] = *at++;
@@ -48084,13 +48615,13 @@ inline void server::changed(steady_time now, output& out) {
     }
 }
 
-inline void server::look_after_leases(bool does, steady_time now) {
+COTERIE_DETAIL_DECL void server::look_after_leases(bool does, steady_time now) {
     if (does && !looks_after_leases_) ends_.clear();
     looks_after_leases_ = does;
     check_at_ = does ? now : steady_time::max();
 }
 
-inline void server::check_leases(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void server::check_leases(steady_time now, output& out) {
     const auto& leases = keys().leases();
     std::erase_if(ends_, [&](const auto& end) { return !leases.contains(end.first); });
     std::vector<request> ended;
@@ -48106,17 +48637,19 @@ inline void server::check_leases(steady_time now, output& out) {
     for (request& q : ended) ask(std::move(q), now, out);
 }
 
-inline void server::tick(steady_time now, output& out) {
+COTERIE_DETAIL_DECL void server::tick(steady_time now, output& out) {
     if (now >= polls_until_) changed(now, out);
     if (now < check_at_) return;
     check_leases(now, out);
     check_at_ = saturating_add(now, options_.lease_check);
 }
 
-inline std::optional<steady_time> server::next_deadline() const {
+COTERIE_DETAIL_DECL std::optional<steady_time> server::next_deadline() const {
     const steady_time next = check_at_ < polls_until_ ? check_at_ : polls_until_;
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
+
+#endif
 
 }
 
@@ -48211,7 +48744,7 @@ public:
 
 class call_table {
 public:
-    call_table(host& on, any_hosted& owner) noexcept : host_(&on), owner_(&owner) {}
+    call_table(host& on, any_hosted& owner) noexcept;
 
     call_id begin(any_call* call, std::optional<steady_time> deadline);
 
@@ -48389,11 +48922,10 @@ public:
 
     static constexpr std::size_t most_collected = std::size_t{8} << 20;
 
-    explicit group_commit(any_record_log* log) noexcept
-        : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
+    explicit group_commit(any_record_log* log) noexcept;
     group_commit(const group_commit&) = delete;
     group_commit& operator=(const group_commit&) = delete;
-    ~group_commit() { delete log_; }
+    ~group_commit();
 
     [[nodiscard]] any_record_log& log() noexcept { return *log_; }
 
@@ -48453,14 +48985,17 @@ private:
     bool is_under_way_ = false;
 };
 
-inline void group_commit::add(persist_token token, std::span<const std::byte> record) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void group_commit::add(persist_token token, std::span<const std::byte> record) {
     COTERIE_ASSERT(token == last_ + 1);
     last_ = waiting_.last = token;
-    waiting_.bytes.insert(waiting_.bytes.end(), record.begin(), record.end());
+    waiting_.bytes.insert(waiting_.bytes.end(), record.data(), record.data() + record.size());
     waiting_.ends.push_back(waiting_.bytes.size());
 }
 
-inline void group_commit::add_snapshot(persist_token covers, std::vector<std::byte> bytes) {
+COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
+                                                    std::vector<std::byte> bytes) {
     COTERIE_ASSERT(0 < covers && covers <= last_ + 1);
     if (covers < covered_) return;
     covered_ = covers;
@@ -48474,7 +49009,7 @@ inline void group_commit::add_snapshot(persist_token covers, std::vector<std::by
     next_snapshot_.emplace(snapshot{covers, std::move(bytes), takes_token});
 }
 
-inline void group_commit::begin() {
+COTERIE_DETAIL_DECL void group_commit::begin() {
     COTERIE_ASSERT(can_begin());
     is_under_way_ = true;
     appended_ = collected_ = 0;
@@ -48484,7 +49019,7 @@ inline void group_commit::begin() {
     std::swap(waiting_, under_way_);
 }
 
-inline expected<void, record_log_error> group_commit::write_records() {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_records() {
     const std::span<const std::byte> all(under_way_.bytes);
     while (appended_ < under_way_.ends.size()) {
         if (collected_ >= most_collected) {
@@ -48507,7 +49042,7 @@ inline expected<void, record_log_error> group_commit::write_records() {
     return log_->write();
 }
 
-inline expected<void, record_log_error> group_commit::write_part(snapshot& s) {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     if (!s.is_begun) {
         if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
         s.is_begun = true;
@@ -48523,13 +49058,13 @@ inline expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     return added;
 }
 
-inline expected<void, record_log_error> group_commit::write() {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write() {
     COTERIE_ASSERT(is_under_way_);
     if (auto written = write_records(); !written.has_value()) return written;
     return snapshot_.has_value() ? write_part(*snapshot_) : expected<void, error>();
 }
 
-inline expected<void, record_log_error> group_commit::sync() {
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::sync() {
     COTERIE_ASSERT(is_under_way_);
     if (!under_way_.ends.empty()) {
         if (auto synced = log_->sync(); !synced.has_value()) return synced;
@@ -48540,7 +49075,7 @@ inline expected<void, record_log_error> group_commit::sync() {
     return finished;
 }
 
-inline persist_token group_commit::finish() {
+COTERIE_DETAIL_DECL persist_token group_commit::finish() {
     COTERIE_ASSERT(is_under_way_);
     is_under_way_ = false;
     if (!under_way_.ends.empty()) durable_ = under_way_.last;
@@ -48551,6 +49086,13 @@ inline persist_token group_commit::finish() {
     }
     return durable_;
 }
+
+COTERIE_DETAIL_DECL group_commit::group_commit(any_record_log* log) noexcept
+    : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
+
+COTERIE_DETAIL_DECL group_commit::~group_commit() { delete log_; }
+
+#endif
 
 }
 
@@ -48605,9 +49147,7 @@ namespace detail {
 
 }
 
-[[nodiscard]] inline host_error storage_error(const record_log_error& why) {
-    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
-}
+[[nodiscard]] COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why);
 
 struct host_status {
     std::uint64_t sent = 0;
@@ -48625,7 +49165,13 @@ struct host_status {
     friend bool operator==(const host_status&, const host_status&) = default;
 };
 
-inline void host_status::append_to(std::string& out) const {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why) {
+    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
+}
+
+COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
     append_field(out, "sent", sent);
     append_field(out, "received", received);
     append_field(out, "unknown_protocol", unknown_protocol);
@@ -48636,6 +49182,8 @@ inline void host_status::append_to(std::string& out) const {
     append_field(out, "is_disk_full", is_disk_full);
     append_field(out, "exceptions", exceptions);
 }
+
+#endif
 
 }
 
@@ -48659,23 +49207,30 @@ class any_hosted {
 public:
     any_hosted(const any_hosted&) = delete;
     any_hosted& operator=(const any_hosted&) = delete;
-    virtual ~any_hosted() { delete log_; }
+    virtual ~any_hosted();
 
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 protected:
-    any_hosted(host& on, std::string name, const type_tag* type) noexcept
-        : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+    any_hosted(host& on, std::string name, const type_tag* type) noexcept;
 
     [[nodiscard]] steady_time now() const;
     bool cancel(call_id id);
 
     void tear();
 
+    [[nodiscard]] std::uint8_t version_of_peer(const std::string& peer, std::uint8_t oldest) const;
+    void set_version_of_peer(const std::string& peer, std::uint8_t version, std::uint8_t oldest);
+
+    using loader = callback<std::optional<std::string>(persist_token, reader&)>;
+    [[nodiscard]] std::optional<host_error> read_log(loader restore, loader replay);
+    [[nodiscard]] std::optional<host_error> repair_log();
+
     host* host_;
     std::string name_;
     group_commit* log_ = nullptr;
     call_table calls_;
+    persist_token durable_ = 0;
     bool is_torn_ = false;
 
 private:
@@ -48698,6 +49253,9 @@ private:
 
     using turn = std::pair<steady_time, std::size_t>;
 
+    static constexpr std::size_t most_versions = 4096;
+
+    std::map<std::string, std::size_t, std::less<>> versions_;
     turn turn_;
     const type_tag* type_;
     std::optional<record_log_error> problem_;
@@ -48731,7 +49289,7 @@ public:
 
     [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
 
-    template <std::invocable<P&, steady_time, output&> F>
+    template <std::invocable<P&, steady_time, typename P::output&> F>
     decltype(auto) call(F&& f);
 
     void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
@@ -48755,7 +49313,7 @@ private:
     hosted(host& on, std::string name, P p)
         : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
 
-    expected<void, host_error> recover();
+    std::optional<host_error> recover();
     void step(callback<void()> work) override;
     void wake() override;
     void receive(const std::string& from, channel via, reader& r) override;
@@ -48818,11 +49376,7 @@ private:
     std::vector<std::byte> packet_;
     std::vector<std::byte> record_;
 
-    std::map<std::string, std::uint8_t, std::less<>> versions_;
-    static constexpr std::size_t most_versions = 4096;
-
     static constexpr std::uint8_t no_message = 0;
-    persist_token durable_ = 0;
     bool is_started_ = false;
     int carrying_out_ = 0;
 };
@@ -48843,10 +49397,7 @@ public:
 
     host(const host&) = delete;
     host& operator=(const host&) = delete;
-    virtual ~host() {
-        end_protocols();
-        delete observer_;
-    }
+    virtual ~host();
 
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
@@ -48911,8 +49462,7 @@ public:
     [[nodiscard]] std::string status_text() const;
 
 protected:
-    host(std::string name, std::uint64_t boot, rng random)
-        : name_(std::move(name)), boot_(boot), random_(random) {}
+    host(std::string name, std::uint64_t boot, rng random);
 
     bool receive(const std::string& from, channel via, std::span<const std::byte> packet,
                  const decode_limits& limits = {});
@@ -48989,12 +49539,15 @@ private:
     void keep_exception();
     void rethrow_next();
     void halt_on_failure(std::string reason);
-    void defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay);
+    void defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
     [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
-    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log) const;
+    [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
+    void adopt(detail::any_hosted* p);
+    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
+                                         const detail::type_tag& type) const;
     void store(detail::any_hosted& p);
     void write(detail::any_hosted& p);
     void finish_store(detail::any_hosted& p, const expected<void, record_log_error>& result);
@@ -49010,7 +49563,7 @@ private:
     host_status status_;
     std::vector<detail::any_hosted*> protocols_;
 
-    std::map<std::string_view, detail::any_hosted*> names_;
+    std::map<std::string, std::size_t, std::less<>> places_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
     std::vector<detail::any_hosted*> due_;
     timer_map timers_;
@@ -49022,7 +49575,7 @@ private:
     std::optional<steady_time> alarm_;
     detail::host_observer* observer_ = nullptr;
 
-    std::vector<detail::call_table*> deferring_;
+    std::vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
     std::vector<callback<void()>> thrown_;
@@ -49036,7 +49589,12 @@ private:
 // <coterie/core/impl/call_table.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-inline call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL call_table::call_table(host& on, any_hosted& owner) noexcept
+    : host_(&on), owner_(&owner) {}
+
+COTERIE_DETAIL_DECL call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
     const std::uint64_t serial = ++host_->last_call_;
     taken_call taken =
         waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
@@ -49061,7 +49619,7 @@ inline call_id call_table::begin(any_call* call, std::optional<steady_time> dead
     return *awaited;
 }
 
-inline void call_table::wait(taken_call taken, call_id awaited) {
+COTERIE_DETAIL_DECL void call_table::wait(taken_call taken, call_id awaited) {
     const call_id id{awaited.series, awaited.number, taken.key().serial};
     if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
     entry& e = taken.mapped();
@@ -49077,7 +49635,7 @@ inline void call_table::wait(taken_call taken, call_id awaited) {
     waiting_.insert(std::move(taken));
 }
 
-inline bool call_table::respond(const responses& to, const void* event) {
+COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* event) {
     const auto series = static_cast<std::uint8_t>(to.series);
 
     const std::uint64_t last_serial = host_->last_call_;
@@ -49105,7 +49663,7 @@ inline bool call_table::respond(const responses& to, const void* event) {
     return is_taken && !to.is_shared;
 }
 
-inline void call_table::on_timer(call_id id) {
+COTERIE_DETAIL_DECL void call_table::on_timer(call_id id) {
 
     const auto at = waiting_.find(id);
     if (at == waiting_.end()) return;
@@ -49121,7 +49679,7 @@ inline void call_table::on_timer(call_id id) {
     if (!taken.empty()) complete(std::move(taken));
 }
 
-inline bool call_table::cancel(call_id id) {
+COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
     const auto moved = moved_.find(id.serial);
     const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
     if (at == waiting_.end() || at->second.call == nullptr) return false;
@@ -49131,7 +49689,7 @@ inline bool call_table::cancel(call_id id) {
     return true;
 }
 
-inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
+COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
     const call_id id = at->first;
     const abandoned outcome = at->second.call->abandon();
     at->second.call->fail(why, outcome != abandoned::never_sent, {});
@@ -49141,50 +49699,54 @@ inline auto call_table::give_up(entries::iterator at, call_errc why) -> taken_ca
     return taken;
 }
 
-inline void call_table::stop() {
+COTERIE_DETAIL_DECL void call_table::stop() {
     for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
         taken_call taken = waiting_.extract(at);
         if (taken.mapped().call == nullptr) continue;
         taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
         deferred_.push_back(std::move(taken));
     }
-    if (beginnings > 0) return host_->defer_calls(*this, {});
+    if (beginnings > 0) return host_->defer_calls(*owner_, {});
     complete_deferred();
 }
 
-inline void call_table::drop_released_forms() noexcept {
+COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
     std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
     std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
 }
 
-inline void call_table::retire(taken_call& taken) {
+COTERIE_DETAIL_DECL void call_table::retire(taken_call& taken) {
     host_->cancel_timer(taken.mapped().timer);
     moved_.erase(taken.key().serial);
 }
 
-inline void call_table::complete(taken_call taken) {
+COTERIE_DETAIL_DECL void call_table::complete(taken_call taken) {
     if (beginnings > 0) return defer(std::move(taken), {});
     retire(taken);
     host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
 
-inline void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
+COTERIE_DETAIL_DECL void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
     retire(taken);
     deferred_.push_back(std::move(taken));
-    if (deferred_.size() == 1) host_->defer_calls(*this, delay);
+    if (deferred_.size() == 1) host_->defer_calls(*owner_, delay);
 }
 
-inline void call_table::complete_deferred() {
+COTERIE_DETAIL_DECL void call_table::complete_deferred() {
     for (const taken_call& taken : std::exchange(deferred_, {}))
         host_->run_guarded([&] { taken.mapped().call->complete(); });
 }
+
+#endif
 
 }
 
 // <coterie/core/impl/host_failures.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
-inline void host::keep_exception() {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void host::keep_exception() {
     ++status_.exceptions;
 #ifdef __cpp_exceptions
     rethrow_later([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
@@ -49192,35 +49754,35 @@ inline void host::keep_exception() {
     if (has_log()) observer_->threw(nullptr, detail::current_exception_text());
 }
 
-inline void host::rethrow_later(callback<void()> rethrow) {
+COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
     thrown_.push_back(std::move(rethrow));
     arm();
 }
 
-inline void host::rethrow_next() {
+COTERIE_DETAIL_DECL void host::rethrow_next() {
     callback<void()> rethrow = std::move(thrown_.front());
     thrown_.erase(thrown_.begin());
     arm();
     rethrow();
 }
 
-inline void host::refuse_calls(std::string reason) {
+COTERIE_DETAIL_DECL void host::refuse_calls(std::string reason) {
     if (!is_halted_) stop_reason_ = std::move(reason);
 }
 
-inline void host::halt(std::string reason) {
+COTERIE_DETAIL_DECL void host::halt(std::string reason) {
     refuse_calls(std::move(reason));
     if (std::exchange(is_halted_, true)) return;
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
     arm();
 }
 
-inline void host::halt_on_failure(std::string reason) {
+COTERIE_DETAIL_DECL void host::halt_on_failure(std::string reason) {
     failure_ = reason;
     halt(std::move(reason));
 }
 
-inline void host::halt_in_destructor() {
+COTERIE_DETAIL_DECL void host::halt_in_destructor() {
     for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
     if (is_halted_)
         complete_deferred_calls();
@@ -49228,58 +49790,17 @@ inline void host::halt_in_destructor() {
         halt("the host was destroyed");
 }
 
+#endif
+
 }
 
 // <coterie/core/impl/host_protocols.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
-inline host_status host::status() const noexcept {
-    host_status all = status_;
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_;
-            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
-            all.is_disk_full = true;
-    return all;
-}
-
-inline std::string host::storage_problem() const {
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
-    return {};
-}
-
-inline std::string host::status_text() const {
-    std::string text = "host ";
-    status().append_to(text);
-    append_status(text);
-    for (const detail::any_hosted* p : protocols_) {
-        ((text += '\n') += p->name_) += ' ';
-        p->append_status(text);
-    }
-    return text;
-}
-
-inline host_traits host::traits_for(std::string_view protocol_name, group_commit* log) const {
-    const auto less = [](std::size_t limit, std::size_t header) {
-        return limit < header ? 0 : limit - header;
-    };
-    host_traits told = traits();
-    told.limits.written_by = wire_release::commit_ec43dc4;
-
-    told.max_message = less(told.max_message, protocol_name.size() + 3);
-    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
-    told.node = name_;
-    told.has_storage = log != nullptr;
-    return told;
-}
-
 template <hostable_protocol P>
 expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     assert_own_thread();
-    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
-        return unexpected(host_error{host_errc::bad_name, std::string(protocol_name)});
-    if (find_any(protocol_name) != nullptr)
-        return unexpected(host_error{host_errc::name_taken, std::string(protocol_name)});
+    if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
     group_commit* log = nullptr;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
@@ -49291,8 +49812,7 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
         }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
-        host_traits told = traits_for(protocol_name, log);
-        for (const auto* other : protocols_) told.instance += detail::is_tag_of<P>(*other->type_);
+        const host_traits told = traits_for(protocol_name, log, detail::tag_of<P>);
         detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
     }
     auto* const added = detail::on_exception(
@@ -49301,19 +49821,14 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
     added->log_ = log;
     if constexpr (persistent_protocol<P>) {
 
-        auto recovered =
-            detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
-        if (!recovered.has_value()) {
+        auto bad = detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
+        if (bad.has_value()) {
             delete added;
-            return unexpected(std::move(recovered.error()));
+            return unexpected(*std::move(bad));
         }
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
-    added->turn_ = {steady_time::min(), protocols_.size()};
-    protocols_.push_back(added);
-    names_.emplace(added->name_, added);
-    deadlines_.emplace(added->turn_, added);
-    arm();
+    adopt(added);
     return added;
 }
 
@@ -49331,13 +49846,84 @@ bool host::runs(std::string_view protocol_name) const {
     return found != nullptr && detail::is_tag_of<P>(*found->type_);
 }
 
-inline detail::any_hosted* host::find_any(std::string_view protocol_name) const noexcept {
-    const auto found = names_.find(protocol_name);
-    return found == names_.end() ? nullptr : found->second;
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host::host(std::string name, std::uint64_t boot, rng random)
+    : name_(std::move(name)), boot_(boot), random_(random) {}
+
+COTERIE_DETAIL_DECL host::~host() {
+    end_protocols();
+    delete observer_;
 }
 
-inline void host::end_protocols() noexcept {
-    names_.clear();
+COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
+    std::string_view protocol_name) const {
+    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
+        return host_error{host_errc::bad_name, std::string(protocol_name)};
+    if (find_any(protocol_name) != nullptr)
+        return host_error{host_errc::name_taken, std::string(protocol_name)};
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
+    p->turn_ = {steady_time::min(), protocols_.size()};
+    protocols_.push_back(p);
+    places_[p->name_] = p->turn_.second;
+    deadlines_.emplace(p->turn_, p);
+    arm();
+}
+
+COTERIE_DETAIL_DECL host_status host::status() const noexcept {
+    host_status all = status_;
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_;
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
+            all.is_disk_full = true;
+    return all;
+}
+
+COTERIE_DETAIL_DECL std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
+}
+
+COTERIE_DETAIL_DECL std::string host::status_text() const {
+    std::string text = "host ";
+    status().append_to(text);
+    append_status(text);
+    for (const detail::any_hosted* p : protocols_) {
+        ((text += '\n') += p->name_) += ' ';
+        p->append_status(text);
+    }
+    return text;
+}
+
+COTERIE_DETAIL_DECL host_traits host::traits_for(std::string_view protocol_name, group_commit* log,
+                                                 const detail::type_tag& type) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;
+
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    told.node = name_;
+    told.has_storage = log != nullptr;
+    for (const detail::any_hosted* other : protocols_)
+        told.instance += detail::is_same_type(type, *other->type_);
+    return told;
+}
+
+COTERIE_DETAIL_DECL detail::any_hosted* host::find_any(
+    std::string_view protocol_name) const noexcept {
+    const auto found = places_.find(protocol_name);
+    return found == places_.end() ? nullptr : protocols_[found->second];
+}
+
+COTERIE_DETAIL_DECL void host::end_protocols() noexcept {
+    places_.clear();
     deadlines_.clear();
     deferring_.clear();
     for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
@@ -49345,24 +49931,28 @@ inline void host::end_protocols() noexcept {
     std::exchange(timers_, {});
 }
 
-inline bool host::is_durable() const noexcept {
+COTERIE_DETAIL_DECL bool host::is_durable() const noexcept {
     for (const detail::any_hosted* p : protocols_)
         if (p->log_ != nullptr && !p->log_->is_idle()) return false;
     return true;
 }
 
-inline bool host::is_flushed() const {
+COTERIE_DETAIL_DECL bool host::is_flushed() const {
     for (const detail::any_hosted* p : protocols_)
         if (!p->is_flushed()) return false;
     return true;
 }
+
+#endif
 
 }
 
 // <coterie/core/impl/host_timers.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
-inline host_timer host::set_timer(steady_time when, callback<void()> f) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host_timer host::set_timer(steady_time when, callback<void()> f) {
     assert_own_thread();
     const host_timer timer{when, ++last_timer_};
 
@@ -49377,7 +49967,7 @@ inline host_timer host::set_timer(steady_time when, callback<void()> f) {
     return timer;
 }
 
-inline bool host::cancel_timer(host_timer timer) {
+COTERIE_DETAIL_DECL bool host::cancel_timer(host_timer timer) {
     if (timer.serial == 0) return false;
     assert_own_thread();
     const auto at = timers_.find(timer);
@@ -49388,12 +49978,12 @@ inline bool host::cancel_timer(host_timer timer) {
     return true;
 }
 
-inline callback<void()> host::take_timer(timer_map::iterator at) {
+COTERIE_DETAIL_DECL callback<void()> host::take_timer(timer_map::iterator at) {
     spare_timer_ = timers_.extract(at);
     return std::move(spare_timer_.mapped());
 }
 
-inline void host::on_alarm() {
+COTERIE_DETAIL_DECL void host::on_alarm() {
     assert_own_thread();
     const steady_time time = now();
     alarm_.reset();
@@ -49405,7 +49995,7 @@ inline void host::on_alarm() {
     if (!thrown_.empty()) rethrow_next();
 }
 
-inline void host::run_timers(steady_time time) {
+COTERIE_DETAIL_DECL void host::run_timers(steady_time time) {
     std::size_t due = 0;
     for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
     for (; due > 0 && !is_halted_; --due) {
@@ -49414,7 +50004,7 @@ inline void host::run_timers(steady_time time) {
     }
 }
 
-inline void host::wake_protocols(steady_time time) {
+COTERIE_DETAIL_DECL void host::wake_protocols(steady_time time) {
     due_.clear();
     for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
         due_.push_back(at->second);
@@ -49422,18 +50012,18 @@ inline void host::wake_protocols(steady_time time) {
         if (!is_halted_) p->wake();
 }
 
-inline void host::defer_calls(detail::call_table& calls, std::chrono::nanoseconds delay) {
-    deferring_.push_back(&calls);
+COTERIE_DETAIL_DECL void host::defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay) {
+    deferring_.push_back(&p);
     deferred_until_ = std::min(deferred_until_, saturating_add(now(), delay));
     arm();
 }
 
-inline void host::complete_deferred_calls() {
+COTERIE_DETAIL_DECL void host::complete_deferred_calls() {
     deferred_until_ = steady_time::max();
-    for (detail::call_table* calls : std::exchange(deferring_, {})) calls->complete_deferred();
+    for (detail::any_hosted* p : std::exchange(deferring_, {})) p->calls_.complete_deferred();
 }
 
-inline void host::schedule(detail::any_hosted& p) {
+COTERIE_DETAIL_DECL void host::schedule(detail::any_hosted& p) {
     const steady_time due = p.next_deadline().value_or(steady_time::max());
     if (due == p.turn_.first || deadlines_.empty()) return;
     auto entry = deadlines_.extract(p.turn_);
@@ -49441,7 +50031,7 @@ inline void host::schedule(detail::any_hosted& p) {
     deadlines_.insert(std::move(entry));
 }
 
-inline void host::arm() {
+COTERIE_DETAIL_DECL void host::arm() {
     steady_time due = thrown_.empty() ? deferred_until_ : now();
     if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
     if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
@@ -49450,6 +50040,8 @@ inline void host::arm() {
     alarm_ = next;
     set_alarm(next);
 }
+
+#endif
 
 }
 
@@ -49533,7 +50125,7 @@ private:
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 template <hostable_protocol P>
-template <std::invocable<P&, steady_time, typename hosted<P>::output&> F>
+template <std::invocable<P&, steady_time, typename P::output&> F>
 decltype(auto) hosted<P>::call(F&& f) {
     host_->assert_own_thread();
     start();
@@ -49634,12 +50226,20 @@ call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Don
 
 inline steady_time detail::any_hosted::now() const { return host_->now(); }
 
-inline bool detail::any_hosted::cancel(call_id id) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL detail::any_hosted::any_hosted(host& on, std::string name,
+                                                   const type_tag* type) noexcept
+    : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+
+COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() { delete log_; }
+
+COTERIE_DETAIL_DECL bool detail::any_hosted::cancel(call_id id) {
     host_->assert_own_thread();
     return calls_.cancel(id);
 }
 
-inline void detail::any_hosted::tear() {
+COTERIE_DETAIL_DECL void detail::any_hosted::tear() {
     is_torn_ = true;
     if (host_->is_halted_) return;
     const std::string what = current_exception_text();
@@ -49648,45 +50248,12 @@ inline void detail::any_hosted::tear() {
     host_->on_protocol_failure();
 }
 
+#endif
+
 }
 
 // <coterie/core/impl/hosted_messages.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
-
-inline bool host::receive(const std::string& from, channel via, std::span<const std::byte> packet,
-                          const decode_limits& limits) {
-    if (is_halted_) return true;
-    decode_limits named = limits;
-    named.written_by = wire_release::commit_ec43dc4;
-    reader r(packet, named);
-    const std::string_view protocol_name = r.string();
-    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
-    if (p == nullptr) {
-        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
-        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
-                 from);
-    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
-                                      p->held() > max_waiting_answers)) {
-        ++status_.overloaded;
-        log_drop(p, detail::host_drop::overloaded, from);
-        return false;
-    } else {
-        p->receive(from, via, r);
-    }
-    return true;
-}
-
-inline void host::meet(const std::string& peer) {
-    if (is_halted_) return;
-    if (has_log()) observer_->met(peer);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
-    run_guarded([&] { peer_handler_(peer); });
-}
-
-inline void host::change_stream(const std::string& peer, stream_state state) {
-    if (has_log()) observer_->stream_changed(peer, state);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
-}
 
 template <hostable_protocol P>
 void hosted<P>::receive(const std::string& from, channel via, reader& r) {
@@ -49735,22 +50302,16 @@ void hosted<P>::refuse_version(const std::string& from, channel via) {
 
 template <hostable_protocol P>
 std::uint8_t hosted<P>::version_for(const std::string& peer) const {
-    if constexpr (codec_type::oldest < codec_type::newest) {
-        if (const auto known = versions_.find(peer); known != versions_.end()) return known->second;
-    }
+    if constexpr (codec_type::oldest < codec_type::newest)
+        return version_of_peer(peer, codec_type::oldest);
     return codec_type::oldest;
 }
 
 template <hostable_protocol P>
 void hosted<P>::remember_version(const std::string& peer, std::uint8_t newest) {
-    if constexpr (codec_type::oldest < codec_type::newest) {
-        if (newest <= codec_type::oldest) {
-            versions_.erase(peer);
-        } else {
-            if (versions_.size() >= most_versions) versions_.clear();
-            versions_[peer] = newest < codec_type::newest ? newest : codec_type::newest;
-        }
-    }
+    if constexpr (codec_type::oldest < codec_type::newest)
+        set_version_of_peer(peer, std::min(newest, std::uint8_t{codec_type::newest}),
+                            codec_type::oldest);
 }
 
 template <hostable_protocol P>
@@ -49778,6 +50339,63 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
     ++host_->status_.sent;
     host_->transmit(m.to, m.via, packet_, label);
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
+                                       std::span<const std::byte> packet,
+                                       const decode_limits& limits) {
+    if (is_halted_) return true;
+    decode_limits named = limits;
+    named.written_by = wire_release::commit_ec43dc4;
+    reader r(packet, named);
+    const std::string_view protocol_name = r.string();
+    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
+    if (p == nullptr) {
+        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
+        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
+                 from);
+    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
+                                      p->held() > max_waiting_answers)) {
+        ++status_.overloaded;
+        log_drop(p, detail::host_drop::overloaded, from);
+        return false;
+    } else {
+        p->receive(from, via, r);
+    }
+    return true;
+}
+
+COTERIE_DETAIL_DECL void host::meet(const std::string& peer) {
+    if (is_halted_) return;
+    if (has_log()) observer_->met(peer);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
+    run_guarded([&] { peer_handler_(peer); });
+}
+
+COTERIE_DETAIL_DECL void host::change_stream(const std::string& peer, stream_state state) {
+    if (has_log()) observer_->stream_changed(peer, state);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
+}
+
+COTERIE_DETAIL_DECL std::uint8_t detail::any_hosted::version_of_peer(const std::string& peer,
+                                                                     std::uint8_t oldest) const {
+    const auto known = versions_.find(peer);
+    return known == versions_.end() ? oldest : static_cast<std::uint8_t>(known->second);
+}
+
+COTERIE_DETAIL_DECL void detail::any_hosted::set_version_of_peer(const std::string& peer,
+                                                                 std::uint8_t version,
+                                                                 std::uint8_t oldest) {
+    if (version <= oldest) {
+        versions_.erase(peer);
+    } else {
+        if (versions_.size() >= most_versions) versions_.clear();
+        versions_[peer] = version;
+    }
+}
+
+#endif
 
 }
 
@@ -49807,7 +50425,7 @@ void release(std::vector<T>& held, persist_token durable, Use use) {
             held[kept - 1] = std::move(held[i]);
         }
     }
-    held.erase(held.begin() + static_cast<std::ptrdiff_t>(kept), held.end());
+    while (held.size() > kept) held.pop_back();
 }
 
 }
@@ -49874,56 +50492,46 @@ void hosted<P>::tell(const event& e) {
 // <coterie/core/impl/hosted_records.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
+namespace detail {
+
+template <class Error>
+std::string refusal_of(std::string what, const Error& error) {
+    error.append_to(what);
+    return what;
+}
+
+}
+
 template <hostable_protocol P>
-expected<void, host_error> hosted<P>::recover() {
-    if (log_ == nullptr) return {};
-    any_record_log& log = log_->log();
-    const auto refuse = [](std::string what, const auto& error) {
-        error.append_to(what += ": ");
-        return unexpected(host_error{host_errc::bad_record, std::move(what)});
-    };
-    if (log.covered() > 0) {
-        const auto bytes = log.read_snapshot();
-        if (!bytes.has_value()) return unexpected(storage_error(bytes.error()));
-        reader r(*bytes, detail::own_limits);
+std::optional<host_error> hosted<P>::recover() {
+    if (log_ == nullptr) return std::nullopt;
+    const auto restore = [this](persist_token covered, reader& r) -> std::optional<std::string> {
         const auto found = decode_version<typename P::snapshot>(r);
-        if (!found.has_value()) return refuse("snapshot", found.error());
-        if (!r.finish()) return refuse("snapshot", r.error());
-        if constexpr (requires { protocol_.try_restore(log.covered(), *found); }) {
-            const auto restored = protocol_.try_restore(log.covered(), *found);
-            if (!restored.has_value()) return refuse("state in the snapshot", restored.error());
+        if (!found.has_value()) return detail::refusal_of("snapshot: ", found.error());
+        if (!r.finish()) return detail::refusal_of("snapshot: ", r.error());
+        if constexpr (requires { protocol_.try_restore(covered, *found); }) {
+            const auto restored = protocol_.try_restore(covered, *found);
+            if (restored.has_value()) return std::nullopt;
+            return detail::refusal_of("state in the snapshot: ", restored.error());
         } else {
-            auto why = detail::failure_of("restore", [&]() -> decltype(auto) {
-                return protocol_.restore(log.covered(), *found);
-            });
-            if (why) return unexpected(host_error{host_errc::bad_record, *std::move(why)});
+            return detail::failure_of(
+                "restore", [&]() -> decltype(auto) { return protocol_.restore(covered, *found); });
         }
-    }
-    std::optional<host_error> bad;
-    const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
-        reader r(record, detail::own_limits);
+    };
+    const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
         const auto found = decode_version<typename P::record>(r);
-        if (!found.has_value() || !r.finish()) {
-            const decode_error why = found.has_value() ? r.error() : found.error();
-            bad = refuse("record " + std::to_string(number), why).error();
-            return false;
-        }
-        const auto why = detail::failure_of(
+        if (!found.has_value()) return detail::refusal_of("", found.error());
+        if (!r.finish()) return detail::refusal_of("", r.error());
+        return detail::failure_of(
             "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
-        if (why) bad = {host_errc::bad_record, "record " + std::to_string(number) + ": " + *why};
-        return !why;
-    });
-    if (bad.has_value()) return unexpected(*std::move(bad));
-    if (!read.has_value()) return unexpected(storage_error(read.error()));
+    };
+    if (auto bad = read_log(restore, replay)) return bad;
     if constexpr (requires { protocol_.storage_problem(); }) {
         if (std::string why = protocol_.storage_problem(); !why.empty())
-            return unexpected(host_error{host_errc::storage, std::move(why)});
+            return host_error{host_errc::storage, std::move(why)};
     }
 
-    if (const auto repaired = log.repair(); !repaired.has_value())
-        return unexpected(storage_error(repaired.error()));
-    durable_ = log.next() - 1;
-    return {};
+    return repair_log();
 }
 
 template <hostable_protocol P>
@@ -49949,20 +50557,52 @@ void hosted<P>::persist() {
     }
 }
 
-inline void host::store(detail::any_hosted& p) {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::read_log(loader restore,
+                                                                           loader replay) {
+    any_record_log& log = log_->log();
+    if (log.covered() > 0) {
+        const auto bytes = log.read_snapshot();
+        if (!bytes.has_value()) return storage_error(bytes.error());
+        reader r(*bytes, own_limits);
+        if (const auto why = restore(log.covered(), r))
+            return host_error{host_errc::bad_record, *why};
+    }
+    std::string bad;
+    const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
+        reader r(record, own_limits);
+        if (const auto why = replay(number, r))
+            bad = "record " + std::to_string(number) + ": " + *why;
+        return bad.empty();
+    });
+    if (!bad.empty()) return host_error{host_errc::bad_record, std::move(bad)};
+    if (!read.has_value()) return storage_error(read.error());
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::repair_log() {
+    any_record_log& log = log_->log();
+    if (const auto repaired = log.repair(); !repaired.has_value())
+        return storage_error(repaired.error());
+    durable_ = log.next() - 1;
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL void host::store(detail::any_hosted& p) {
     if (is_halted_ || !p.log_->can_begin()) return;
     p.log_->begin();
     write(p);
 }
 
-inline void host::write(detail::any_hosted& p) {
+COTERIE_DETAIL_DECL void host::write(detail::any_hosted& p) {
     write_group(*p.log_, [this, &p](const auto& result) {
         if (!is_halted_) finish_store(p, result);
     });
 }
 
-inline void host::finish_store(detail::any_hosted& p,
-                               const expected<void, record_log_error>& result) {
+COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
+                                            const expected<void, record_log_error>& result) {
     if (has_log() && (p.problem_.has_value() || !result.has_value()))
         observer_->wrote(p, result.has_value() ? nullptr : &result.error());
     p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
@@ -49980,6 +50620,8 @@ inline void host::finish_store(detail::any_hosted& p,
     p.persisted(durable);
 }
 
+#endif
+
 }
 
 #endif
@@ -49996,7 +50638,7 @@ struct replicated_server {
     hosted<replicated_keys>* keys;
 };
 
-expected<replicated_server, host_error> add_replicated_server(
+COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options = {}, consensus::replicated_options log = {},
     callback<void(const server_event&)> on_answer = {});
@@ -50005,6 +50647,8 @@ namespace detail {
 
 [[nodiscard]] constexpr std::uint64_t name_of_command(std::uint64_t number) { return 2 * number; }
 [[nodiscard]] constexpr std::uint64_t name_of_read(std::uint64_t number) { return 2 * number + 1; }
+
+#if COTERIE_DETAIL_DEFINITIONS
 
 inline void log_limits(const keyspace_limits& own, std::optional<keyspace_limits>& logged,
                        hosted<replicated_keys>& keys) {
@@ -50052,9 +50696,13 @@ inline void pass_back(const replicated_keys::event& e, const std::string& own, s
     }
 }
 
+#endif
+
 }
 
-inline expected<replicated_server, host_error> add_replicated_server(
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_server(
     host& node, const std::string& name, const consensus::raft_identity& identity,
     const server_options& options, consensus::replicated_options log,
     callback<void(const server_event&)> on_answer) {
@@ -50082,6 +50730,8 @@ inline expected<replicated_server, host_error> add_replicated_server(
     });
     return both;
 }
+
+#endif
 
 }
 
@@ -50717,9 +51367,7 @@ struct cluster_view {
     std::span<const broken_link> broken_links = {};
 
     [[nodiscard]] constexpr bool is_split() const noexcept {
-        for (const cluster_member& m : members)
-            if (!m.is_reachable) return true;
-        return false;
+        return !std::ranges::all_of(members, &cluster_member::is_reachable);
     }
 
     [[nodiscard]] constexpr bool is_whole() const noexcept {
@@ -50828,7 +51476,7 @@ struct resolution {
 
     std::vector<std::string_view> removed;
 
-    [[nodiscard]] constexpr bool removes(std::string_view name) const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR bool removes(std::string_view name) const {
         return std::binary_search(removed.begin(), removed.end(), name);
     }
 
@@ -56177,7 +56825,7 @@ struct reconciled_item {
     std::uint64_t token = 0;
     std::array<std::byte, IdSize> id{};
 
-    friend constexpr auto operator<=>(const reconciled_item&, const reconciled_item&) = default;
+    friend auto operator<=>(const reconciled_item&, const reconciled_item&) = default;
 };
 
 struct item_position {
@@ -58311,10 +58959,8 @@ public:
 
     friend bool operator==(const epoch_log& a, const epoch_log& b) noexcept {
         if (a.base_ != b.base_ || a.starts_ != b.starts_ || a.bytes_ != b.bytes_) return false;
-        if (a.ends_.size() != b.ends_.size()) return false;
-        for (std::size_t i = 0; i < a.ends_.size(); ++i)
-            if (a.ends_[i] - a.gone_ != b.ends_[i] - b.gone_) return false;
-        return true;
+        return std::ranges::equal(a.ends_, b.ends_,
+                                  [&](auto x, auto y) { return x - a.gone_ == y - b.gone_; });
     }
 
 private:
@@ -62746,7 +63392,7 @@ struct replicator_options {
     crdt::anti_entropy_options
         exchange{};
 
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
         for (const std::string& name : peers) {
             if (name.empty()) return "peers: expected no empty name";
         }
@@ -69213,17 +69859,9 @@ public:
         cut
     };
 
-    void set_profile(const link_profile& profile) {
-        profiles_.assign(1, profile);
-        for (link& l : table_) l.profile = 0;
-    }
+    void set_profile(const link_profile& profile);
 
-    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile) {
-        link& l = at(from, to);
-        if (l.profile != 0) return void(profiles_[l.profile] = profile);
-        l.profile = static_cast<std::uint32_t>(profiles_.size());
-        profiles_.push_back(profile);
-    }
+    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile);
 
     [[nodiscard]] const link_profile& profile(trace::node_id from,
                                               trace::node_id to) const noexcept {
@@ -69284,7 +69922,9 @@ void widen(std::vector<T>& table, trace::node_id nodes, trace::node_id wanted) {
 
 }
 
-inline std::vector<std::uint32_t> links::partition(
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::vector<std::uint32_t> links::partition(
     std::span<const std::vector<trace::node_id>> groups) {
     std::vector<std::uint32_t> group_of(nodes_, static_cast<std::uint32_t>(groups.size()));
     for (std::uint32_t g = 0; g < groups.size(); ++g)
@@ -69298,11 +69938,26 @@ inline std::vector<std::uint32_t> links::partition(
     return group_of;
 }
 
-inline void links::set_node_count(trace::node_id count) {
+COTERIE_DETAIL_DECL void links::set_node_count(trace::node_id count) {
     COTERIE_ASSERT(count >= nodes_);
     if (!table_.empty()) detail::widen(table_, nodes_, count);
     nodes_ = count;
 }
+
+COTERIE_DETAIL_DECL void links::set_profile(const link_profile& profile) {
+    profiles_.assign(1, profile);
+    for (link& l : table_) l.profile = 0;
+}
+
+COTERIE_DETAIL_DECL void links::set_profile(trace::node_id from, trace::node_id to,
+                                            const link_profile& profile) {
+    link& l = at(from, to);
+    if (l.profile != 0) return void(profiles_[l.profile] = profile);
+    l.profile = static_cast<std::uint32_t>(profiles_.size());
+    profiles_.push_back(profile);
+}
+
+#endif
 
 }
 
@@ -69909,7 +70564,7 @@ struct fault {
     template <class Out>
     constexpr void append_what(Out& out) const;
 
-    friend constexpr bool operator==(const fault&, const fault&) = default;
+    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const fault&, const fault&) = default;
 };
 
 struct fault_script {
@@ -69923,7 +70578,7 @@ struct fault_script {
         }
     }
 
-    friend constexpr bool operator==(const fault_script&, const fault_script&) = default;
+    friend bool operator==(const fault_script&, const fault_script&) = default;
 };
 
 template <class Use>
@@ -69934,7 +70589,7 @@ constexpr void for_each_node(const fault& f, Use use) {
         for (const std::string& name : group) use(std::string_view(name));
 }
 
-[[nodiscard]] constexpr std::optional<std::size_t> find_unknown_node(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<std::size_t> find_unknown_node(
     const fault_script& script, std::span<const std::string> nodes) {
     for (std::size_t i = 0; i < script.faults.size(); ++i) {
         bool known = true;
@@ -70083,10 +70738,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
 inline constexpr std::size_t max_script_faults = 10'000;
 
-[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
     std::string_view text);
 
-[[nodiscard]] constexpr expected<fault_script, script_error> parse_fault_script(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes);
 
 namespace detail {
@@ -70101,7 +70756,7 @@ struct script_word {
     return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
 }
 
-[[nodiscard]] constexpr std::vector<script_word> words_of(std::string_view line) {
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<script_word> words_of(std::string_view line) {
     line = line.substr(0, line.find('#'));
     std::vector<script_word> words;
     for (std::size_t at = 0; at < line.size();) {
@@ -70204,7 +70859,7 @@ private:
         return true;
     }
 
-    [[nodiscard]] constexpr std::size_t repeated_name() const {
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t repeated_name() const {
         std::vector<std::size_t> order;
         for (std::size_t i = at_; i < words_.size(); ++i)
             if (words_[i].text != "|") order.push_back(i);
@@ -70218,7 +70873,7 @@ private:
         return first;
     }
 
-    constexpr bool read_groups() {
+    COTERIE_DETAIL_CONSTEXPR bool read_groups() {
         const std::size_t repeated = repeated_name(), first = at_;
         for (;;) {
             result.groups.emplace_back();
@@ -70287,7 +70942,7 @@ private:
     std::size_t at_ = 0;
 };
 
-[[nodiscard]] constexpr expected<fault, script_error> read_fault(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault, script_error> read_fault(
     std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
     if (words[0].text != "at" && words[0].text != "from")
         return unexpected(script_error{script_errc::expected_at, line, words[0].column});
@@ -70323,7 +70978,7 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
     }
 }
 
-[[nodiscard]] constexpr std::optional<script_error> add_fault(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<script_error> add_fault(
     fault_script& script, std::span<const script_word> words, std::size_t line,
     const std::vector<std::string>* nodes) {
     if (script.faults.size() == max_script_faults)
@@ -70334,7 +70989,7 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
     return {};
 }
 
-[[nodiscard]] constexpr expected<fault_script, script_error> read_fault_script(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> read_fault_script(
     std::string_view text, const std::vector<std::string>* nodes) {
     fault_script script;
     const auto error =
@@ -70347,11 +71002,12 @@ constexpr std::optional<script_error> for_each_line(std::string_view text, Use u
 
 }
 
-constexpr expected<fault_script, script_error> parse_fault_script(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
+    std::string_view text) {
     return detail::read_fault_script(text, nullptr);
 }
 
-constexpr expected<fault_script, script_error> parse_fault_script(
+COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
     std::string_view text, std::span<const std::string> nodes) {
     std::vector<std::string> names(nodes.begin(), nodes.end());
     std::sort(names.begin(), names.end());
@@ -70539,7 +71195,7 @@ class disk {
 public:
     using bytes = std::vector<std::byte>;
 
-    explicit disk(rng random) noexcept : random_(random) {}
+    explicit disk(rng random) noexcept;
 
     void set_profile(const disk_profile& profile) { profile_ = profile; }
     [[nodiscard]] const disk_profile& profile() const noexcept { return profile_; }
@@ -70642,112 +71298,6 @@ private:
     std::uint64_t time_ = 0;
 };
 
-inline bool disk::has_room(std::uint64_t more) const noexcept {
-    const std::uint64_t capacity = profile_.capacity;
-    if (capacity == disk_profile::unlimited) return true;
-    return more <= capacity && size() <= capacity - more;
-}
-
-inline const disk::content* disk::find(std::string_view file) const {
-    const auto found = names_.find(file);
-    return found == names_.end() ? nullptr : &contents_.at(found->second);
-}
-
-inline disk::file_id disk::make(std::string_view file) {
-    const file_id id = ++last_file_;
-    contents_[id].changed = time_;
-    change_names(file, id, {});
-    return id;
-}
-
-inline expected<void, file_errc> disk::append(std::string_view file,
-                                              std::span<const std::byte> data) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return unexpected(file_errc::no_space);
-    ++time_;
-    content* const found = find(file);
-    content& c = found != nullptr ? *found : contents_.at(make(file));
-    c.unsynced.push_back({time_, c.seen.size(), bytes(data.begin(), data.end()), false});
-    c.seen.insert(c.seen.end(), data.begin(), data.end());
-    c.changed = time_;
-    return {};
-}
-
-inline expected<void, file_errc> disk::replace(std::string_view file,
-                                               std::span<const std::byte> data) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return unexpected(file_errc::no_space);
-    ++time_;
-    content& c = contents_.at(make(file));
-    c.seen.assign(data.begin(), data.end());
-    c.durable = c.seen;
-    forget_nameless();
-    return {};
-}
-
-inline disk::bytes disk::read(std::string_view file) const {
-    const content* const c = find(file);
-    return c == nullptr ? bytes{} : c->seen;
-}
-
-inline expected<std::size_t, file_errc> disk::read(std::string_view file, std::uint64_t offset,
-                                                   std::span<std::byte> into) const {
-    const content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    if (offset >= c->seen.size()) return 0;
-    const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
-    const std::size_t size = std::min(from.size(), into.size());
-    std::copy_n(from.begin(), size, into.begin());
-    return size;
-}
-
-inline expected<void, file_errc> disk::truncate(std::string_view file, std::uint64_t size) {
-    if (fails()) return unexpected(file_errc::io_error);
-    content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    if (size >= c->seen.size()) return {};
-    c->unsynced.push_back({++time_, size, {}, true});
-    apply(c->seen, c->unsynced.back());
-    c->changed = time_;
-    return {};
-}
-
-inline void disk::apply(bytes& content, const write& w) {
-    const auto offset = static_cast<std::size_t>(w.offset);
-    if (w.cuts && content.size() > offset) content.resize(offset);
-    if (w.data.empty()) return;
-    if (content.size() < offset + w.data.size()) content.resize(offset + w.data.size());
-    std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
-}
-
-inline void disk::apply(name_table& names, const renaming& r) {
-    if (!r.gone.empty()) names.erase(r.gone);
-    if (r.file != 0) names[r.name] = r.file;
-}
-
-inline void disk::change_names(std::string_view name, file_id file, std::string_view gone) {
-    renamings_.push_back({time_, std::string(name), file, std::string(gone)});
-    apply(names_, renamings_.back());
-}
-
-inline expected<void, file_errc> disk::remove(std::string_view file) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (find(file) == nullptr) return unexpected(file_errc::not_found);
-    ++time_;
-    change_names({}, 0, file);
-    return {};
-}
-
-inline expected<void, file_errc> disk::rename(std::string_view from, std::string_view to) {
-    if (fails()) return unexpected(file_errc::io_error);
-    const auto found = names_.find(from);
-    if (found == names_.end()) return unexpected(file_errc::not_found);
-    ++time_;
-    contents_.at(found->second).changed = time_;
-    change_names(to, found->second, from);
-    return {};
-}
-
 template <class Affected>
 void disk::make_names_durable(Affected affected) {
     const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
@@ -70759,7 +71309,119 @@ void disk::make_names_durable(Affected affected) {
     forget_nameless();
 }
 
-inline void disk::forget_nameless() {
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool disk::has_room(std::uint64_t more) const noexcept {
+    const std::uint64_t capacity = profile_.capacity;
+    if (capacity == disk_profile::unlimited) return true;
+    return more <= capacity && size() <= capacity - more;
+}
+
+COTERIE_DETAIL_DECL const disk::content* disk::find(std::string_view file) const {
+    const auto found = names_.find(file);
+    return found == names_.end() ? nullptr : &contents_.at(found->second);
+}
+
+COTERIE_DETAIL_DECL disk::file_id disk::make(std::string_view file) {
+    const file_id id = ++last_file_;
+    contents_[id].changed = time_;
+    change_names(file, id, {});
+    return id;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::append(std::string_view file,
+                                                           std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
+    ++time_;
+    content* const found = find(file);
+    content& c = found != nullptr ? *found : contents_.at(make(file));
+    c.unsynced.push_back({time_, c.seen.size(), bytes(data.begin(), data.end()), false});
+    c.seen.insert(c.seen.end(), data.data(), data.data() + data.size());
+    c.changed = time_;
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::replace(std::string_view file,
+                                                            std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
+    ++time_;
+    content& c = contents_.at(make(file));
+    c.seen.assign(data.begin(), data.end());
+    c.durable = c.seen;
+    forget_nameless();
+    return {};
+}
+
+COTERIE_DETAIL_DECL disk::bytes disk::read(std::string_view file) const {
+    const content* const c = find(file);
+    return c == nullptr ? bytes{} : c->seen;
+}
+
+COTERIE_DETAIL_DECL expected<std::size_t, file_errc> disk::read(std::string_view file,
+                                                                std::uint64_t offset,
+                                                                std::span<std::byte> into) const {
+    const content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    if (offset >= c->seen.size()) return 0;
+    const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
+    const std::size_t size = std::min(from.size(), into.size());
+    std::copy_n(from.begin(), size, into.begin());
+    return size;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::truncate(std::string_view file,
+                                                             std::uint64_t size) {
+    if (fails()) return unexpected(file_errc::io_error);
+    content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    if (size >= c->seen.size()) return {};
+    c->unsynced.push_back({++time_, size, {}, true});
+    apply(c->seen, c->unsynced.back());
+    c->changed = time_;
+    return {};
+}
+
+COTERIE_DETAIL_DECL void disk::apply(bytes& content, const write& w) {
+    const auto offset = static_cast<std::size_t>(w.offset);
+    if (w.cuts && content.size() > offset) content.resize(offset);
+    if (w.data.empty()) return;
+    if (content.size() < offset + w.data.size()) content.resize(offset + w.data.size());
+    std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
+}
+
+COTERIE_DETAIL_DECL void disk::apply(name_table& names, const renaming& r) {
+    if (!r.gone.empty()) names.erase(r.gone);
+    if (r.file != 0) names[r.name] = r.file;
+}
+
+COTERIE_DETAIL_DECL void disk::change_names(std::string_view name, file_id file,
+                                            std::string_view gone) {
+    renamings_.push_back({time_, std::string(name), file, std::string(gone)});
+    apply(names_, renamings_.back());
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::remove(std::string_view file) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (find(file) == nullptr) return unexpected(file_errc::not_found);
+    ++time_;
+    change_names({}, 0, file);
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from,
+                                                           std::string_view to) {
+    if (fails()) return unexpected(file_errc::io_error);
+    const auto found = names_.find(from);
+    if (found == names_.end()) return unexpected(file_errc::not_found);
+    ++time_;
+    contents_.at(found->second).changed = time_;
+    change_names(to, found->second, from);
+    return {};
+}
+
+COTERIE_DETAIL_DECL void disk::forget_nameless() {
 
     const std::size_t named_at_most = names_.size() + durable_names_.size() + renamings_.size();
     if (contents_.size() <= 2 * named_at_most) return;
@@ -70767,13 +71429,14 @@ inline void disk::forget_nameless() {
     for (const auto& [name, id] : names_) named.push_back(id);
     for (const auto& [name, id] : durable_names_) named.push_back(id);
     for (const renaming& r : renamings_) named.push_back(r.file);
-    std::sort(named.begin(), named.end());
+    std::sort(named.data(), named.data() + named.size());
     std::erase_if(contents_, [&](const auto& c) {
         return !std::binary_search(named.begin(), named.end(), c.first);
     });
 }
 
-inline expected<std::vector<file_entry>, file_errc> disk::list(std::string_view directory) const {
+COTERIE_DETAIL_DECL expected<std::vector<file_entry>, file_errc> disk::list(
+    std::string_view directory) const {
     std::vector<file_entry> found;
     const std::string prefix = std::string(directory) + '/';
     for (auto f = names_.lower_bound(prefix); f != names_.end() && f->first.starts_with(prefix);
@@ -70785,14 +71448,14 @@ inline expected<std::vector<file_entry>, file_errc> disk::list(std::string_view 
     return found;
 }
 
-inline void disk::write_out(content& c, std::uint64_t up_to, double survival) {
+COTERIE_DETAIL_DECL void disk::write_out(content& c, std::uint64_t up_to, double survival) {
     auto next = c.unsynced.begin();
     for (; next != c.unsynced.end() && next->time <= up_to; ++next)
         if (survival == 1 || bernoulli(random_, survival)) apply(c.durable, *next);
     c.unsynced.erase(c.unsynced.begin(), next);
 }
 
-inline expected<void, file_errc> disk::sync(std::string_view file) {
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync(std::string_view file) {
     content* const c = find(file);
     if (c == nullptr) return unexpected(file_errc::not_found);
     const bool failed = fails();
@@ -70801,7 +71464,7 @@ inline expected<void, file_errc> disk::sync(std::string_view file) {
     return {};
 }
 
-inline expected<void, file_errc> disk::sync_directory(std::string_view directory) {
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_directory(std::string_view directory) {
     if (fails()) return unexpected(file_errc::io_error);
     const auto is_here = [directory](std::string_view name) {
         const std::size_t slash = name.rfind('/');
@@ -70811,12 +71474,13 @@ inline expected<void, file_errc> disk::sync_directory(std::string_view directory
     return {};
 }
 
-inline std::uint64_t disk::position(std::string_view file) const {
+COTERIE_DETAIL_DECL std::uint64_t disk::position(std::string_view file) const {
     const content* const c = find(file);
     return c == nullptr ? 0 : c->changed;
 }
 
-inline expected<void, file_errc> disk::sync_now(std::string_view file, std::uint64_t up_to) {
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_now(std::string_view file,
+                                                             std::uint64_t up_to) {
     const bool failed = fails();
     if (!failed)
         make_names_durable([&](const renaming& r) {
@@ -70830,7 +71494,7 @@ inline expected<void, file_errc> disk::sync_now(std::string_view file, std::uint
     return {};
 }
 
-inline void disk::crash() {
+COTERIE_DETAIL_DECL void disk::crash() {
     for (const renaming& r : renamings_)
         if (bernoulli(random_, profile_.survival)) apply(durable_names_, r);
     renamings_.clear();
@@ -70839,7 +71503,7 @@ inline void disk::crash() {
     forget_nameless();
 }
 
-inline void disk::crash(content& c) {
+COTERIE_DETAIL_DECL void disk::crash(content& c) {
     const auto is_reordered = [this] {
         return profile_.reordering > 0 && bernoulli(random_, profile_.reordering);
     };
@@ -70863,7 +71527,7 @@ inline void disk::crash(content& c) {
     c.seen = c.durable;
 }
 
-inline disk::content* disk::draw_durable(std::string_view path) {
+COTERIE_DETAIL_DECL disk::content* disk::draw_durable(std::string_view path) {
     const std::string prefix = std::string(path) + '/';
     std::vector<content*> found;
     for (const auto& [name, id] : durable_names_)
@@ -70874,7 +71538,7 @@ inline disk::content* disk::draw_durable(std::string_view path) {
     return found[static_cast<std::size_t>(uniform_below(random_, found.size()))];
 }
 
-inline void disk::corrupt(std::string_view path) {
+COTERIE_DETAIL_DECL void disk::corrupt(std::string_view path) {
     content* const c = draw_durable(path);
     if (c == nullptr) return;
     const auto bit = static_cast<std::size_t>(uniform_below(random_, c->durable.size() * 8));
@@ -70883,7 +71547,7 @@ inline void disk::corrupt(std::string_view path) {
     if (bit / 8 < c->seen.size()) c->seen[bit / 8] ^= flipped;
 }
 
-inline void disk::misdirect(std::string_view path) {
+COTERIE_DETAIL_DECL void disk::misdirect(std::string_view path) {
     content* const c = draw_durable(path);
     if (c == nullptr || c->durable.size() < 2) return;
     const std::size_t size = std::min<std::size_t>(512, c->durable.size() / 2);
@@ -70899,25 +71563,29 @@ inline void disk::misdirect(std::string_view path) {
     }
 }
 
-inline void disk::wipe() noexcept {
+COTERIE_DETAIL_DECL void disk::wipe() noexcept {
     contents_.clear();
     names_.clear();
     durable_names_.clear();
     renamings_.clear();
 }
 
-inline std::uint64_t disk::size() const noexcept {
+COTERIE_DETAIL_DECL std::uint64_t disk::size() const noexcept {
     std::uint64_t sum = 0;
     for (const auto& [name, id] : names_) sum += contents_.at(id).seen.size();
     return sum;
 }
 
-inline std::vector<std::string> disk::files() const {
+COTERIE_DETAIL_DECL std::vector<std::string> disk::files() const {
     std::vector<std::string> names;
     names.reserve(names_.size());
     for (const auto& [name, id] : names_) names.push_back(name);
     return names;
 }
+
+COTERIE_DETAIL_DECL disk::disk(rng random) noexcept : random_(random) {}
+
+#endif
 
 }
 
@@ -71367,14 +72035,9 @@ public:
     using value_type = trace_event;
 
     trace() = default;
-    explicit trace(trace_options options) : options_(options) {}
+    explicit trace(trace_options options);
 
-    void name_node(node_id node, std::string_view name) {
-        count_node(node);
-        if (names_.size() <= node) names_.resize(node + std::size_t{1});
-        names_[node] = cut(name);
-        hash_.add({tag_name, node}, name);
-    }
+    void name_node(node_id node, std::string_view name);
 
     void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
                 std::string_view text) {
@@ -71483,20 +72146,9 @@ private:
         return text.substr(0, end);
     }
 
-    void open_block() {
-        if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
-        blocks_.push_back(std::exchange(spare_, block{}));
-        blocks_.back().events.reserve(block_size);
-    }
+    void open_block();
 
-    void drop_first() {
-        if (++first_ < block_size) return;
-        first_ = 0;
-        spare_ = std::move(blocks_.front());
-        spare_.events.clear();
-        spare_.texts.clear();
-        blocks_.pop_front();
-    }
+    void drop_first();
 
     static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
 
@@ -71537,11 +72189,15 @@ private:
     std::size_t i_ = 0;
 };
 
-inline trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
-inline trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+#if COTERIE_DETAIL_DEFINITIONS
 
-inline void trace::separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                            std::span<const blocked_link> blocked) {
+COTERIE_DETAIL_DECL trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
+
+COTERIE_DETAIL_DECL trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+
+COTERIE_DETAIL_DECL void trace::separate(steady_time at,
+                                         std::span<const std::uint32_t> group_of_node,
+                                         std::span<const blocked_link> blocked) {
     hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
     for (const std::uint32_t group : group_of_node) hash_.add({group});
     for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
@@ -71549,6 +72205,32 @@ inline void trace::separate(steady_time at, std::span<const std::uint32_t> group
         {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
     if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
 }
+
+COTERIE_DETAIL_DECL trace::trace(trace_options options) : options_(options) {}
+
+COTERIE_DETAIL_DECL void trace::name_node(node_id node, std::string_view name) {
+    count_node(node);
+    if (names_.size() <= node) names_.resize(node + std::size_t{1});
+    names_[node] = cut(name);
+    hash_.add({tag_name, node}, name);
+}
+
+COTERIE_DETAIL_DECL void trace::open_block() {
+    if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
+    blocks_.push_back(std::exchange(spare_, block{}));
+    blocks_.back().events.reserve(block_size);
+}
+
+COTERIE_DETAIL_DECL void trace::drop_first() {
+    if (++first_ < block_size) return;
+    first_ = 0;
+    spare_ = std::move(blocks_.front());
+    spare_.events.clear();
+    spare_.texts.clear();
+    blocks_.pop_front();
+}
+
+#endif
 
 }
 
@@ -71599,7 +72281,7 @@ struct scenario_setup {
         faults.append_to(out);
     }
 
-    friend constexpr bool operator==(const scenario_setup&, const scenario_setup&) = default;
+    friend bool operator==(const scenario_setup&, const scenario_setup&) = default;
 
 private:
     template <class Out>
@@ -71610,7 +72292,7 @@ private:
     }
 };
 
-[[nodiscard]] constexpr expected<scenario_setup, script_error> parse_scenario_setup(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
     std::string_view text);
 
 struct scenario_result {
@@ -71622,7 +72304,8 @@ struct scenario_result {
 
     std::uint64_t events = 0;
 
-    friend constexpr bool operator==(const scenario_result&, const scenario_result&) = default;
+    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const scenario_result&,
+                                                    const scenario_result&) = default;
 };
 
 [[nodiscard]] constexpr bool same_failure(const scenario_result& a, const scenario_result& b) {
@@ -71687,7 +72370,8 @@ private:
 
 }
 
-constexpr expected<scenario_setup, script_error> parse_scenario_setup(std::string_view text) {
+COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
+    std::string_view text) {
     scenario_setup setup;
     detail::setup_reader numbers(setup);
     const auto error = detail::for_each_line(
@@ -74189,9 +74873,7 @@ public:
 
     void push(steady_time when, event e) { queue_.push(when, e); }
 
-    void forget(const event_target& target) {
-        queue_.erase_if([&target](const event& e) { return e.target == &target; });
-    }
+    void forget(const event_target& target);
 
     [[nodiscard]] bool has_one_until(steady_time when) const noexcept {
         return !queue_.empty() && queue_.next_time() <= when;
@@ -74211,12 +74893,7 @@ public:
         return true;
     }
 
-    void pass_on(std::string_view whose, callback<void()> rethrow) {
-        tell_exception(whose);
-        survived_.push_back(std::move(rethrow));
-
-        push(now_, {&idle_, 0});
-    }
+    void pass_on(std::string_view whose, callback<void()> rethrow);
 
     template <class F, class End>
     void run(std::string_view whose, F&& f, End&& end) {
@@ -74246,11 +74923,7 @@ public:
         hash_ = coterie::detail::mix64(hash_ ^ value) + value;
     }
 
-    void tell(trace::trace_kind kind, trace::node_id id, std::string_view text) {
-        observe(static_cast<std::uint64_t>(kind) << 32 | id);
-        for (const char c : text) observe(static_cast<unsigned char>(c));
-        if (recorder_ != nullptr) recorder_->record(now_, kind, id, trace::no_node, 0, text);
-    }
+    void tell(trace::trace_kind kind, trace::node_id id, std::string_view text);
 
     [[nodiscard]] std::uint64_t next_message() noexcept { return ++messages_; }
 
@@ -74261,20 +74934,9 @@ private:
         void on_event(std::uint64_t  ) override {}
     };
 
-    void rethrow_next() {
-        callback<void()> rethrow = std::move(survived_.front());
-        survived_.erase(survived_.begin());
-        rethrow();
-    }
+    void rethrow_next();
 
-    void tell_exception(std::string_view whose) const {
-        std::string text = "exception out of ";
-        text += whose;
-        text += " at ";
-        append_duration(text, now_.time_since_epoch());
-        std::fprintf(stderr, "%s, seed %llu\n", text.c_str(),
-                     static_cast<unsigned long long>(seed_));
-    }
+    void tell_exception(std::string_view whose) const;
 
     std::uint64_t seed_;
     steady_time now_;
@@ -74288,6 +74950,42 @@ private:
     std::vector<callback<void()>> survived_;
     idle_target idle_;
 };
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void world_events::forget(const event_target& target) {
+    queue_.erase_if([&target](const event& e) { return e.target == &target; });
+}
+
+COTERIE_DETAIL_DECL void world_events::pass_on(std::string_view whose, callback<void()> rethrow) {
+    tell_exception(whose);
+    survived_.push_back(std::move(rethrow));
+
+    push(now_, {&idle_, 0});
+}
+
+COTERIE_DETAIL_DECL void world_events::tell(trace::trace_kind kind, trace::node_id id,
+                                            std::string_view text) {
+    observe(static_cast<std::uint64_t>(kind) << 32 | id);
+    for (const char c : text) observe(static_cast<unsigned char>(c));
+    if (recorder_ != nullptr) recorder_->record(now_, kind, id, trace::no_node, 0, text);
+}
+
+COTERIE_DETAIL_DECL void world_events::rethrow_next() {
+    callback<void()> rethrow = std::move(survived_.front());
+    survived_.erase(survived_.begin());
+    rethrow();
+}
+
+COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) const {
+    std::string text = "exception out of ";
+    text += whose;
+    text += " at ";
+    append_duration(text, now_.time_since_epoch());
+    std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
+}
+
+#endif
 
 }
 
@@ -74389,14 +75087,7 @@ private:
     };
 
     node(sim::world& w, detail::world_events& events, trace::node_id id, std::string_view name,
-         const node_clock& clock, std::uint64_t seed)
-        : world_(&w),
-          events_(&events),
-          id_(id),
-          name_(name),
-          clock_(clock),
-          random_(seed, "node", id),
-          disk_(rng(seed, "disk", id)) {}
+         const node_clock& clock, std::uint64_t seed);
 
     template <class F>
     void run(F&& f);
@@ -74458,10 +75149,21 @@ public:
 
 }
 
-inline node::~node() { delete program_; }
-
 inline steady_time node::now() const noexcept { return clock_.steady(events_->now()); }
-inline wall_time node::wall_now() const noexcept { return clock_.wall(events_->now()); }
+
+template <class F>
+void node::run(F&& f) {
+
+    if (running_) return void(std::forward<F>(f)());
+    running_ = true;
+    events_->run(name_, std::forward<F>(f), [this] {
+        running_ = doomed_ = false;
+        note("exception");
+        crash();
+    });
+    running_ = false;
+    if (std::exchange(doomed_, false)) crash();
+}
 
 inline auto node::steady_clock() const noexcept {
     struct clock {
@@ -74479,21 +75181,15 @@ inline auto node::wall_clock() const noexcept {
     return clock{this};
 }
 
-template <class F>
-void node::run(F&& f) {
+#if COTERIE_DETAIL_DEFINITIONS
 
-    if (running_) return void(std::forward<F>(f)());
-    running_ = true;
-    events_->run(name_, std::forward<F>(f), [this] {
-        running_ = doomed_ = false;
-        note("exception");
-        crash();
-    });
-    running_ = false;
-    if (std::exchange(doomed_, false)) crash();
+COTERIE_DETAIL_DECL node::~node() { delete program_; }
+
+COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
+    return clock_.wall(events_->now());
 }
 
-inline void node::start() {
+COTERIE_DETAIL_DECL void node::start() {
     ++incarnation_;
     state_ = node_state::up;
     events_->tell(incarnation_ == 1 ? trace::trace_kind::start : trace::trace_kind::restart, id_,
@@ -74501,7 +75197,7 @@ inline void node::start() {
     run([&] { program_ = make_program_(*this); });
 }
 
-inline void node::crash() {
+COTERIE_DETAIL_DECL void node::crash() {
     if (running_) return void(doomed_ = true);
     if (state_ == node_state::down) return;
     state_ = node_state::down;
@@ -74519,13 +75215,13 @@ inline void node::crash() {
     for (const detail::event& e : std::exchange(deferred_, {})) e.target->on_event(e.token);
 }
 
-inline void node::halt(node_state how) {
+COTERIE_DETAIL_DECL void node::halt(node_state how) {
     if (state_ != node_state::up) return;
     state_ = how;
     events_->tell(trace::trace_kind::pause, id_, how == node_state::suspended ? "suspended" : "");
 }
 
-inline void node::resume() {
+COTERIE_DETAIL_DECL void node::resume() {
     if (state_ == node_state::up || state_ == node_state::down) return;
     state_ = node_state::up;
     events_->tell(trace::trace_kind::resume, id_, {});
@@ -74535,7 +75231,7 @@ inline void node::resume() {
     arm();
 }
 
-inline timer_id node::at(steady_time when, callback<void()> f) {
+COTERIE_DETAIL_DECL timer_id node::at(steady_time when, callback<void()> f) {
     if (!is_alive()) return {};
     if (++generation_ == 0) ++generation_;
     const timer_id id{timers_.put({std::move(f), generation_}), generation_};
@@ -74544,7 +75240,7 @@ inline timer_id node::at(steady_time when, callback<void()> f) {
     return id;
 }
 
-inline void node::cancel(timer_id id) {
+COTERIE_DETAIL_DECL void node::cancel(timer_id id) {
     if (id.generation == 0 || !is_set(id)) return;
     end(id);
     ++cancelled_;
@@ -74553,7 +75249,7 @@ inline void node::cancel(timer_id id) {
     cancelled_ = 0;
 }
 
-inline void node::arm() {
+COTERIE_DETAIL_DECL void node::arm() {
     if (deadlines_.empty() || state_ != node_state::up) return;
     const steady_time due = std::max(clock_.true_time(deadlines_.next_time()), events_->now());
     if (due == steady_time::max() || (!wakes_.empty() && wakes_.back() <= due)) return;
@@ -74561,7 +75257,7 @@ inline void node::arm() {
     events_->push(due, {this, 0});
 }
 
-inline void node::on_event(std::uint64_t) {
+COTERIE_DETAIL_DECL void node::on_event(std::uint64_t) {
     wakes_.pop_back();
     if (state_ != node_state::up) return;
     const steady_time local = now();
@@ -74580,19 +75276,34 @@ inline void node::on_event(std::uint64_t) {
     arm();
 }
 
-inline bool node::defer(detail::event_target& target, std::uint64_t token) {
+COTERIE_DETAIL_DECL bool node::defer(detail::event_target& target, std::uint64_t token) {
     if (state_ == node_state::up || state_ == node_state::down) return false;
     deferred_.push_back({&target, token});
     return true;
 }
 
-inline void node::sync(std::string_view file, callback<void(expected<void, file_errc>)> done) {
+COTERIE_DETAIL_DECL void node::sync(std::string_view file,
+                                    callback<void(expected<void, file_errc>)> done) {
     after(disk_.draw_sync_time(),
           [this, file = std::string(file), up_to = disk_.position(file),
            done = std::move(done)]() mutable { done(disk_.sync_now(file, up_to)); });
 }
 
-inline void node::note(std::string_view text) { events_->tell(trace::trace_kind::note, id_, text); }
+COTERIE_DETAIL_DECL void node::note(std::string_view text) {
+    events_->tell(trace::trace_kind::note, id_, text);
+}
+
+COTERIE_DETAIL_DECL node::node(sim::world& w, detail::world_events& events, trace::node_id id,
+                               std::string_view name, const node_clock& clock, std::uint64_t seed)
+    : world_(&w),
+      events_(&events),
+      id_(id),
+      name_(name),
+      clock_(clock),
+      random_(seed, "node", id),
+      disk_(rng(seed, "disk", id)) {}
+
+#endif
 
 }
 
@@ -74614,14 +75325,10 @@ struct world_options {
 
 class world final : detail::event_target {
 public:
-    explicit world(std::uint64_t seed, const world_options& options = {})
-        : start_(options.start), events_(seed), clocks_random_(seed, "clocks") {
-        rng keys(seed, "hash key");
-        hash_key_ = {keys(), keys()};
-    }
+    explicit world(std::uint64_t seed, const world_options& options = {});
     world(const world&) = delete;
     world& operator=(const world&) = delete;
-    inline ~world();
+    ~world();
 
     [[nodiscard]] std::uint64_t seed() const noexcept { return events_.seed(); }
 
@@ -74783,21 +75490,6 @@ private:
 
 }
 
-inline world::~world() {
-    for (node* n : nodes_) delete n;
-    for (detail::any_network* n : networks_) n->on_end_of_world();
-}
-
-inline void world::forget(const detail::any_network& c) {
-    std::erase(networks_, &c);
-    events_.forget(c);
-    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
-    for (node* n : nodes_) {
-        std::erase_if(n->deferred_, is_its);
-        std::erase_if(n->unsent_, is_its);
-    }
-}
-
 template <class Program, class... Arguments>
     requires std::constructible_from<Program, node&, std::remove_reference_t<Arguments>&...>
 trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
@@ -74826,28 +75518,6 @@ trace::node_id world::add(std::string_view name, Start start) {
     });
 }
 
-inline trace::node_id world::add_machine(std::string_view name,
-                                         callback<detail::program*(node&)> make_program) {
-    const trace::node_id id = node_count();
-    const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
-    const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
-    node* const n = new node(*this, events_, id, name, clock, seed());
-    nodes_.push_back(n);
-    disciplines_.push_back(0);
-    links_.set_node_count(node_count());
-    if (recorder() != nullptr) recorder()->name_node(id, name);
-    n->make_program_ = std::move(make_program);
-    const hash_key_scope scope(hash_key_);
-    n->start();
-    return id;
-}
-
-inline std::optional<trace::node_id> world::find(std::string_view name) const noexcept {
-    for (const node* n : nodes_)
-        if (n->name() == name) return n->id();
-    return {};
-}
-
 template <class T>
 T* world::program(trace::node_id id) {
     detail::program* const p = at(id).program_;
@@ -74866,20 +75536,6 @@ bool world::on(trace::node_id id, F&& f) {
     return true;
 }
 
-inline void world::at(steady_time when, callback<void()> f) {
-    events_.push(std::max(when, now()), {this, callbacks_.put(std::move(f))});
-}
-
-inline void world::on_event(std::uint64_t token) {
-    callback<void()> f = callbacks_.take(static_cast<std::uint32_t>(token));
-    events_.run("the simulation", f, [] {});
-}
-
-inline void world::run_until(steady_time when) {
-    while (events_.has_one_until(when)) step();
-    events_.skip_to(std::max(now(), when));
-}
-
 template <std::predicate Condition>
 bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
     const steady_time end = saturating_add(now(), limit);
@@ -74893,9 +75549,63 @@ bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
     return true;
 }
 
-inline void world::crash(trace::node_id id) { at(id).crash(); }
+#if COTERIE_DETAIL_DEFINITIONS
 
-inline void world::restart(trace::node_id id) {
+COTERIE_DETAIL_DECL world::~world() {
+    for (node* n : nodes_) delete n;
+    for (detail::any_network* n : networks_) n->on_end_of_world();
+}
+
+COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
+    std::erase(networks_, &c);
+    events_.forget(c);
+    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
+    for (node* n : nodes_) {
+        std::erase_if(n->deferred_, is_its);
+        std::erase_if(n->unsent_, is_its);
+    }
+}
+
+COTERIE_DETAIL_DECL trace::node_id world::add_machine(
+    std::string_view name, callback<detail::program*(node&)> make_program) {
+    const trace::node_id id = node_count();
+    const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
+    const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
+    node* const n = new node(*this, events_, id, name, clock, seed());
+    nodes_.push_back(n);
+    disciplines_.push_back(0);
+    links_.set_node_count(node_count());
+    if (recorder() != nullptr) recorder()->name_node(id, name);
+    n->make_program_ = std::move(make_program);
+    const hash_key_scope scope(hash_key_);
+    n->start();
+    return id;
+}
+
+COTERIE_DETAIL_DECL std::optional<trace::node_id> world::find(
+    std::string_view name) const noexcept {
+    for (const node* n : nodes_)
+        if (n->name() == name) return n->id();
+    return {};
+}
+
+COTERIE_DETAIL_DECL void world::at(steady_time when, callback<void()> f) {
+    events_.push(std::max(when, now()), {this, callbacks_.put(std::move(f))});
+}
+
+COTERIE_DETAIL_DECL void world::on_event(std::uint64_t token) {
+    callback<void()> f = callbacks_.take(static_cast<std::uint32_t>(token));
+    events_.run("the simulation", f, [] {});
+}
+
+COTERIE_DETAIL_DECL void world::run_until(steady_time when) {
+    while (events_.has_one_until(when)) step();
+    events_.skip_to(std::max(now(), when));
+}
+
+COTERIE_DETAIL_DECL void world::crash(trace::node_id id) { at(id).crash(); }
+
+COTERIE_DETAIL_DECL void world::restart(trace::node_id id) {
     node& n = at(id);
     if (n.running_) {
 
@@ -74907,34 +75617,39 @@ inline void world::restart(trace::node_id id) {
     n.start();
 }
 
-inline void world::pause(trace::node_id id) { at(id).halt(node_state::paused); }
-inline void world::suspend(trace::node_id id) { at(id).halt(node_state::suspended); }
-inline void world::resume(trace::node_id id) { at(id).resume(); }
+COTERIE_DETAIL_DECL void world::pause(trace::node_id id) { at(id).halt(node_state::paused); }
 
-inline void world::set_drift(trace::node_id id, drift error) {
+COTERIE_DETAIL_DECL void world::suspend(trace::node_id id) { at(id).halt(node_state::suspended); }
+
+COTERIE_DETAIL_DECL void world::resume(trace::node_id id) { at(id).resume(); }
+
+COTERIE_DETAIL_DECL void world::set_drift(trace::node_id id, drift error) {
     at(id).clock_.set_drift(now(), error);
     at(id).arm();
 }
 
-inline void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
+COTERIE_DETAIL_DECL void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
     at(id).clock_.step(by);
 }
 
-inline void world::set_clock(trace::node_id id, wall_time to) { at(id).clock_.set_wall(now(), to); }
+COTERIE_DETAIL_DECL void world::set_clock(trace::node_id id, wall_time to) {
+    at(id).clock_.set_wall(now(), to);
+}
 
-inline void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
+COTERIE_DETAIL_DECL void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
 
-inline void world::thaw_clock(trace::node_id id) {
+COTERIE_DETAIL_DECL void world::thaw_clock(trace::node_id id) {
     at(id).clock_.unfreeze(now());
     at(id).arm();
 }
 
-inline void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
+COTERIE_DETAIL_DECL void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
     COTERIE_DETAIL_REQUIRE_VALID(how);
     correct_clock(id, how, ++disciplines_[id]);
 }
 
-inline void world::correct_clock(trace::node_id id, ntp_discipline how, std::uint64_t number) {
+COTERIE_DETAIL_DECL void world::correct_clock(trace::node_id id, ntp_discipline how,
+                                              std::uint64_t number) {
     if (disciplines_[id] != number) return;
     node& n = at(id);
     const auto bound = how.precision.count();
@@ -74946,7 +75661,7 @@ inline void world::correct_clock(trace::node_id id, ntp_discipline how, std::uin
     after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
 }
 
-inline void world::partition(std::span<const std::vector<trace::node_id>> groups) {
+COTERIE_DETAIL_DECL void world::partition(std::span<const std::vector<trace::node_id>> groups) {
     part_of_ = links_.partition(groups);
     std::string text = "partition";
     for (const auto& group : groups) {
@@ -74957,8 +75672,8 @@ inline void world::partition(std::span<const std::vector<trace::node_id>> groups
     tell_links();
 }
 
-inline void world::change_link(trace::node_id from, trace::node_id to, links::state s,
-                               std::string_view what) {
+COTERIE_DETAIL_DECL void world::change_link(trace::node_id from, trace::node_id to, links::state s,
+                                            std::string_view what) {
     links_.set_state(from, to, s);
     std::string text(what);
     ((((text += ' ') += at(from).name()) += " -> ")) += at(to).name();
@@ -74966,20 +75681,20 @@ inline void world::change_link(trace::node_id from, trace::node_id to, links::st
     tell_links();
 }
 
-inline void world::cut(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::cut(trace::node_id from, trace::node_id to) {
     change_link(from, to, links::state::cut, "cut");
 }
 
-inline void world::hold(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::hold(trace::node_id from, trace::node_id to) {
     change_link(from, to, links::state::held, "hold");
 }
 
-inline void world::release(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::release(trace::node_id from, trace::node_id to) {
     change_link(from, to, links::state::open, "release");
     release_held(from, to);
 }
 
-inline void world::heal() {
+COTERIE_DETAIL_DECL void world::heal() {
     links_.heal();
     part_of_.clear();
     events_.tell(trace::trace_kind::fault, trace::no_node, "heal");
@@ -74988,17 +75703,17 @@ inline void world::heal() {
         for (trace::node_id to = 0; to < node_count(); ++to) release_held(from, to);
 }
 
-inline void world::release_held(trace::node_id from, trace::node_id to) {
+COTERIE_DETAIL_DECL void world::release_held(trace::node_id from, trace::node_id to) {
     for (detail::any_network* n : networks_) n->on_release(from, to);
 }
 
-inline void world::record_to(trace::trace* recorder) {
+COTERIE_DETAIL_DECL void world::record_to(trace::trace* recorder) {
     events_.record_to(recorder);
     if (recorder == nullptr) return;
     for (const node* n : nodes_) recorder->name_node(n->id(), n->name());
 }
 
-inline void world::tell_links() {
+COTERIE_DETAIL_DECL void world::tell_links() {
     if (recorder() == nullptr) return;
     const auto part = [&](trace::node_id id) { return id < part_of_.size() ? part_of_[id] : 0; };
     std::vector<trace::blocked_link> blocked;
@@ -75008,6 +75723,14 @@ inline void world::tell_links() {
                 blocked.push_back({from, to});
     recorder()->separate(now(), part_of_, blocked);
 }
+
+COTERIE_DETAIL_DECL world::world(std::uint64_t seed, const world_options& options)
+    : start_(options.start), events_(seed), clocks_random_(seed, "clocks") {
+    rng keys(seed, "hash key");
+    hash_key_ = {keys(), keys()};
+}
+
+#endif
 
 }
 
@@ -75617,11 +76340,10 @@ class host;
 
 class host_network {
 public:
-    explicit host_network(world& w, const host_limits& limits = {})
-        : world_(&w),
-          limits_(limits),
-          datagrams_(w, "datagrams"),
-          streams_(w, "streams", channel::stream) {}
+    explicit host_network(world& w, const host_limits& limits = {});
+    host_network(const host_network&) = delete;
+    host_network& operator=(const host_network&) = delete;
+    ~host_network();
 
     template <std::invocable<coterie::host&> Run>
     trace::node_id add(std::string_view name, Run run) {
@@ -75637,7 +76359,8 @@ private:
     host_limits limits_;
     network<detail::host_packet> datagrams_;
     network<detail::host_packet> streams_;
-    std::map<std::string, trace::node_id, std::less<>> ids_;
+
+    std::map<std::string, std::size_t, std::less<>> ids_;
 };
 
 class host final : public coterie::host {
@@ -75646,14 +76369,12 @@ public:
     template <std::invocable<coterie::host&> Run>
     host(node& self, host_network& net, Run& run)
 
-        : host(self, net, run, std::array{self.random()(), self.random()()}) {}
+        : host(
+              self, net, [&run](coterie::host& started) { run(started); },
+              std::array{self.random()(), self.random()()}) {}
     host(const host&) = delete;
     host& operator=(const host&) = delete;
-    ~host() override {
-        self_.cancel(alarm_);
-        for (const auto& [group, wait] : writes_) self_.cancel(wait);
-        end_protocols();
-    }
+    ~host() override;
 
     [[nodiscard]] node& machine() const noexcept { return self_; }
 
@@ -75670,13 +76391,9 @@ public:
 
 private:
     using packet = detail::host_packet;
+    using program = callback<void(coterie::host&)>;
 
-    template <std::invocable<coterie::host&> Run>
-    host(node& self, host_network& net, Run& run, const std::array<std::uint64_t, 2>& drawn)
-        : coterie::host(self.name(), drawn[1], rng(drawn[0])), self_(self), net_(net) {
-        begin();
-        start([&] { run(static_cast<coterie::host&>(*this)); });
-    }
+    host(node& self, host_network& net, program run, const std::array<std::uint64_t, 2>& drawn);
 
     struct outgoing_stream {
         std::uint64_t number = 0;
@@ -75688,12 +76405,16 @@ private:
         std::uint64_t position = 0;
         bool is_refused = false;
     };
+    struct peer_state {
+        outgoing_stream outgoing;
+        incoming_stream incoming;
+        std::uint64_t boot = 0;
+    };
 
     static constexpr std::uint64_t refusal = ~std::uint64_t{0};
 
     void begin();
-    template <class Run>
-    void start(Run run);
+    void start(program& run);
     void take(trace::node_id from, const packet& p);
     void refuse(trace::node_id from, std::uint64_t stream);
     bool take_in_order(trace::node_id from, const packet& p);
@@ -75707,30 +76428,16 @@ private:
     expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
                      callback<void(const expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error& error) override {
-
-        if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
-        self_.world().crash(self_.id());
-    }
-    void rethrow_later(callback<void()> rethrow) override {
-        self_.rethrow_later(std::move(rethrow));
-    }
-    void on_protocol_failure() override { self_.note(failure()); }
-    [[nodiscard]] host_traits traits() const override {
-        const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
-        return {.boot = boot(),
-                .max_message = most,
-                .limits = coterie::detail::limits_for_messages(most),
-                .max_calls = net_.limits_.max_calls};
-    }
+    void on_storage_failure(const record_log_error& error) override;
+    void rethrow_later(callback<void()> rethrow) override;
+    void on_protocol_failure() override;
+    [[nodiscard]] host_traits traits() const override;
 
     node& self_;
     host_network& net_;
     timer_id alarm_;
     std::map<const group_commit*, timer_id> writes_;
-    std::map<trace::node_id, outgoing_stream> outgoing_;
-    std::map<trace::node_id, incoming_stream> incoming_;
-    std::vector<std::uint64_t> met_;
+    std::map<trace::node_id, peer_state> peers_;
     std::uint64_t streams_ = 0;
     bool finds_no_room_ = false;
 
@@ -75739,14 +76446,17 @@ private:
     detail::anchor in_returns_;
 };
 
-inline std::optional<trace::node_id> host_network::find(std::string_view name) {
-    if (const auto known = ids_.find(name); known != ids_.end()) return known->second;
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::optional<trace::node_id> host_network::find(std::string_view name) {
+    if (const auto known = ids_.find(name); known != ids_.end())
+        return static_cast<trace::node_id>(known->second);
     const std::optional<trace::node_id> id = world_->find(name);
-    if (id.has_value()) ids_.emplace(name, *id);
+    if (id.has_value()) ids_[world_->at(*id).name()] = *id;
     return id;
 }
 
-inline void host::begin() {
+COTERIE_DETAIL_DECL void host::begin() {
     wants_labels_ = self_.world().recorder() != nullptr;
     net_.datagrams_.on_message(
         self_, [me = detail::anchored(*this, in_datagrams_)](trace::node_id from, const packet& p) {
@@ -75762,38 +76472,18 @@ inline void host::begin() {
         });
 }
 
-template <class Run>
-void host::start(Run run) {
-#ifdef __cpp_exceptions
-    try {
-        run();
-    } catch (const bad_expected_access<host_error>&) {
-        if (!finds_no_room_) throw;
-    }
-#else
-    run();
-#endif
-    if (!finds_no_room_) return;
-    world& w = self_.world();
-    w.crash(self_.id());
-    w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
-        if (w.at(id).state() == node_state::down) w.restart(id);
-    });
-}
-
-inline void host::take(trace::node_id from, const packet& p) {
+COTERIE_DETAIL_DECL void host::take(trace::node_id from, const packet& p) {
     const std::string& peer = self_.world().at(from).name();
     if (p.position == refusal) return break_stream(from, p.stream);
     if (p.stream != 0 && !take_in_order(from, p)) return;
     if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
-    if (met_.size() <= from) met_.resize(self_.world().node_count());
-    if (std::exchange(met_[from], p.boot) != p.boot) meet(peer);
+    if (std::exchange(peers_[from].boot, p.boot) != p.boot) meet(peer);
     const channel via = p.stream == 0 ? channel::datagram : channel::stream;
     if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
 }
 
-inline bool host::take_in_order(trace::node_id from, const packet& p) {
-    incoming_stream& in = incoming_[from];
+COTERIE_DETAIL_DECL bool host::take_in_order(trace::node_id from, const packet& p) {
+    incoming_stream& in = peers_[from].incoming;
     if (in.number != p.stream) in = {.number = p.stream};
     if (in.position != p.position) refuse(from, p.stream);
     if (in.is_refused) return false;
@@ -75801,27 +76491,27 @@ inline bool host::take_in_order(trace::node_id from, const packet& p) {
     return true;
 }
 
-inline void host::refuse(trace::node_id from, std::uint64_t stream) {
-    if (std::exchange(incoming_[from].is_refused, true)) return;
+COTERIE_DETAIL_DECL void host::refuse(trace::node_id from, std::uint64_t stream) {
+    if (std::exchange(peers_[from].incoming.is_refused, true)) return;
     net_.streams_.send(self_, from, {.stream = stream, .position = refusal});
 }
 
-inline void host::take_back(trace::node_id to, const packet& p) {
+COTERIE_DETAIL_DECL void host::take_back(trace::node_id to, const packet& p) {
     if (p.position != refusal) return break_stream(to, p.stream);
 
-    if (incoming_[to].number == p.stream && self_.world().at(to).state() != node_state::down)
+    if (peers_[to].incoming.number == p.stream && self_.world().at(to).state() != node_state::down)
         net_.streams_.send(self_, to, {.stream = p.stream, .position = refusal});
 }
 
-inline void host::break_stream(trace::node_id to, std::uint64_t stream) {
-    outgoing_stream& out = outgoing_[to];
+COTERIE_DETAIL_DECL void host::break_stream(trace::node_id to, std::uint64_t stream) {
+    outgoing_stream& out = peers_[to].outgoing;
     if (out.number != stream) return;
     out = {};
     change_stream(self_.world().at(to).name(), stream_state::broken);
 }
 
-inline void host::transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
-                           std::string_view label) {
+COTERIE_DETAIL_DECL void host::transmit(const std::string& to, channel via,
+                                        std::span<const std::byte> bytes, std::string_view label) {
     const std::optional<trace::node_id> peer = net_.find(to);
     if (!peer.has_value() || is_stopped()) return;
     packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
@@ -75832,10 +76522,10 @@ inline void host::transmit(const std::string& to, channel via, std::span<const s
     }
 }
 
-inline void host::send_in_stream(trace::node_id to, packet p) {
+COTERIE_DETAIL_DECL void host::send_in_stream(trace::node_id to, packet p) {
     if (p.bytes.size() > traits().max_message)
         return change_stream(self_.world().at(to).name(), stream_state::too_large);
-    outgoing_stream& out = outgoing_[to];
+    outgoing_stream& out = peers_[to].outgoing;
     const std::uint64_t waiting = net_.streams_.waiting(self_.id(), to);
     if (out.is_full || waiting + p.bytes.size() > net_.limits_.max_queue) {
         if (!std::exchange(out.is_full, true)) wait_for_room(to);
@@ -75847,9 +76537,9 @@ inline void host::send_in_stream(trace::node_id to, packet p) {
     net_.streams_.send(self_, to, std::move(p));
 }
 
-inline void host::wait_for_room(trace::node_id to) {
+COTERIE_DETAIL_DECL void host::wait_for_room(trace::node_id to) {
     after(std::chrono::milliseconds(10), [this, to] {
-        outgoing_stream& out = outgoing_[to];
+        outgoing_stream& out = peers_[to].outgoing;
         if (!out.is_full) return;
         if (net_.streams_.waiting(self_.id(), to) > net_.limits_.max_queue / 2)
             return wait_for_room(to);
@@ -75858,12 +76548,13 @@ inline void host::wait_for_room(trace::node_id to) {
     });
 }
 
-inline void host::set_alarm(std::optional<steady_time> when) {
+COTERIE_DETAIL_DECL void host::set_alarm(std::optional<steady_time> when) {
     self_.cancel(alarm_);
     if (when.has_value()) alarm_ = self_.at(*when, [this] { on_alarm(); });
 }
 
-inline expected<any_record_log*, host_error> host::open_log(const std::string& protocol_name) {
+COTERIE_DETAIL_DECL expected<any_record_log*, host_error> host::open_log(
+    const std::string& protocol_name) {
 
     constexpr std::uint64_t around = 64 << 10;
     const std::uint64_t largest =
@@ -75879,8 +76570,8 @@ inline expected<any_record_log*, host_error> host::open_log(const std::string& p
     return unexpected(storage_error(log.error()));
 }
 
-inline void host::write_group(group_commit& group,
-                              callback<void(const expected<void, record_log_error>&)> done) {
+COTERIE_DETAIL_DECL void host::write_group(
+    group_commit& group, callback<void(const expected<void, record_log_error>&)> done) {
     expected<void, record_log_error> written = group.write();
     writes_[&group] =
         self_.after(self_.disk().draw_sync_time(),
@@ -75889,6 +76580,67 @@ inline void host::write_group(group_commit& group,
                         done(written);
                     });
 }
+
+COTERIE_DETAIL_DECL void host::start(program& run) {
+#ifdef __cpp_exceptions
+    try {
+        run(*this);
+    } catch (const bad_expected_access<host_error>&) {
+        if (!finds_no_room_) throw;
+    }
+#else
+    run(*this);
+#endif
+    if (!finds_no_room_) return;
+    world& w = self_.world();
+    w.crash(self_.id());
+    w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
+        if (w.at(id).state() == node_state::down) w.restart(id);
+    });
+}
+
+COTERIE_DETAIL_DECL host_network::host_network(world& w, const host_limits& limits)
+    : world_(&w),
+      limits_(limits),
+      datagrams_(w, "datagrams"),
+      streams_(w, "streams", channel::stream) {}
+
+COTERIE_DETAIL_DECL host_network::~host_network() = default;
+
+COTERIE_DETAIL_DECL host::host(node& self, host_network& net, program run,
+                               const std::array<std::uint64_t, 2>& drawn)
+    : coterie::host(self.name(), drawn[1], rng(drawn[0])), self_(self), net_(net) {
+    begin();
+    start(run);
+}
+
+COTERIE_DETAIL_DECL host::~host() {
+    self_.cancel(alarm_);
+    for (const auto& [group, wait] : writes_) self_.cancel(wait);
+    end_protocols();
+}
+
+COTERIE_DETAIL_DECL void host::on_storage_failure(const record_log_error& error) {
+
+    if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
+    self_.world().crash(self_.id());
+}
+
+COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
+    self_.rethrow_later(std::move(rethrow));
+}
+
+COTERIE_DETAIL_DECL void host::on_protocol_failure() { self_.note(failure()); }
+
+COTERIE_DETAIL_DECL host_traits host::traits() const {
+    const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
+    return {.boot = boot(),
+            .max_message = most,
+            .limits = coterie::detail::limits_for_messages(most),
+            .max_calls = net_.limits_.max_calls};
+}
+
+#endif
 
 }
 #include <set>
@@ -75931,13 +76683,6 @@ private:
 
 void run_script(world& w, fault_script script);
 
-inline nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
-    for_each_link([&](trace::node_id from, trace::node_id to) {
-        links_.push_back(w.links().profile(from, to));
-    });
-    for (trace::node_id id = 0; id < nodes_; ++id) disks_.push_back(w.at(id).disk().profile());
-}
-
 namespace detail {
 
 constexpr bool is_told_by_world(fault_kind kind) noexcept {
@@ -75956,143 +76701,6 @@ constexpr bool is_told_by_world(fault_kind kind) noexcept {
     }
 }
 
-}
-
-inline bool nemesis::apply(const fault& f) {
-    const std::optional<trace::node_id> node = world_->find(f.node);
-    const std::optional<trace::node_id> to = world_->find(f.to);
-    if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
-    if (!detail::is_told_by_world(f.kind)) {
-        std::string what;
-        f.append_what(what);
-        world_->note(what);
-    }
-    if (node && to) return apply_to_link(f, *node, *to);
-    if (node)
-        apply_to_node(f, *node);
-    else
-        apply_to_all(f);
-    return true;
-}
-
-inline bool nemesis::apply_to_link(const fault& f, trace::node_id from, trace::node_id to) {
-    links& all = world_->links();
-    switch (f.kind) {
-        case fault_kind::cut: world_->cut(from, to); break;
-        case fault_kind::hold: world_->hold(from, to); break;
-        case fault_kind::release: world_->release(from, to); break;
-        case fault_kind::link_well: make_link_well(from, to); break;
-        default: all.set_profile(from, to, f.change.applied_to(all.profile(from, to))); break;
-    }
-    return true;
-}
-
-inline void nemesis::apply_to_node(const fault& f, trace::node_id id) {
-    switch (f.kind) {
-        case fault_kind::crash: world_->crash(id); break;
-        case fault_kind::restart: world_->restart(id); break;
-        case fault_kind::resume: world_->resume(id); break;
-        case fault_kind::pause:
-        case fault_kind::suspend:
-            f.kind == fault_kind::pause ? world_->pause(id) : world_->suspend(id);
-            if (f.amount.count() > 0) world_->after(f.amount, [w = world_, id] { w->resume(id); });
-            break;
-        case fault_kind::step:
-        case fault_kind::drift:
-        case fault_kind::freeze:
-        case fault_kind::thaw: apply_to_clock(f, id); break;
-        case fault_kind::clock_offset:
-        case fault_kind::clock_reset: set_clock(f, id); break;
-        default: apply_to_disk(f, id); break;
-    }
-}
-
-inline void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
-    switch (f.kind) {
-        case fault_kind::step: world_->step_clock(id, f.amount); break;
-        case fault_kind::drift: world_->set_drift(id, f.rate); break;
-        case fault_kind::freeze:
-            world_->freeze_clock(id);
-            if (f.amount.count() > 0)
-                world_->after(f.amount, [w = world_, id] { w->thaw_clock(id); });
-            break;
-        default: world_->thaw_clock(id); break;
-    }
-}
-
-inline void nemesis::set_clock(const fault& f, trace::node_id id) {
-    const bool is_reset = f.kind == fault_kind::clock_reset;
-    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
-    if (!is_reset) world_->step_clock(id, f.offset);
-    wrong_clocks_.insert(id);
-    if (f.amount.count() > 0)
-        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
-}
-
-inline void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
-    disk& d = world_->at(id).disk();
-    disk_profile profile = d.profile();
-    switch (f.kind) {
-        case fault_kind::disk_corrupt: return d.corrupt(f.file);
-        case fault_kind::disk_misdirect: return d.misdirect(f.file);
-        case fault_kind::disk_wipe: return d.wipe();
-        case fault_kind::disk_well: return make_disk_well(id);
-        case fault_kind::disk_full: profile.capacity = 0; break;
-        case fault_kind::disk_slow: profile.sync = latency::uniform(f.sync.low, f.sync.high); break;
-        default: profile.failure = f.failing.value(); break;
-    }
-    d.set_profile(profile);
-}
-
-inline void nemesis::apply_to_all(const fault& f) {
-    links& all = world_->links();
-    switch (f.kind) {
-        case fault_kind::partition: return partition(f.groups);
-        case fault_kind::heal: return world_->heal();
-        case fault_kind::links:
-            return for_each_link([&](trace::node_id from, trace::node_id to) {
-                all.set_profile(from, to, f.change.applied_to(all.profile(from, to)));
-            });
-        case fault_kind::links_well:
-            return for_each_link(
-                [&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
-        case fault_kind::calm: return calm();
-        default: COTERIE_ASSERT(false);
-    }
-}
-
-inline void nemesis::partition(const std::vector<std::vector<std::string>>& groups) {
-    std::vector<std::vector<trace::node_id>> found;
-    for (const auto& group : groups) {
-        found.emplace_back();
-        for (const std::string& name : group)
-            if (const auto id = world_->find(name)) found.back().push_back(*id);
-        if (found.back().empty()) found.pop_back();
-    }
-    world_->partition(found);
-}
-
-inline void nemesis::calm() {
-    world_->heal();
-    for_each_link([&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
-    for (trace::node_id id = 0; id < world_->node_count(); ++id) {
-        make_disk_well(id);
-        world_->thaw_clock(id);
-        world_->set_drift(id, {});
-        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
-        world_->resume(id);
-        if (world_->at(id).state() == node_state::down) world_->restart(id);
-    }
-}
-
-inline void nemesis::make_link_well(trace::node_id from, trace::node_id to) {
-    const bool known = from < nodes_ && to < nodes_;
-    world_->links().set_profile(from, to,
-                                known ? links_[std::size_t{from} * nodes_ + to] : link_profile{});
-}
-
-inline void nemesis::make_disk_well(trace::node_id id) {
-    world_->at(id).disk().set_profile(id < nodes_ ? disks_[id] : disk_profile{});
 }
 
 namespace detail {
@@ -76126,6 +76734,155 @@ inline void run_script(world& w, fault_script script) {
     detail::sort_by_time(script.faults);
     detail::script_runner(w, std::move(script)).wait();
 }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
+    for_each_link([&](trace::node_id from, trace::node_id to) {
+        links_.push_back(w.links().profile(from, to));
+    });
+    for (trace::node_id id = 0; id < nodes_; ++id) disks_.push_back(w.at(id).disk().profile());
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
+    const std::optional<trace::node_id> node = world_->find(f.node);
+    const std::optional<trace::node_id> to = world_->find(f.to);
+    if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
+    if (!detail::is_told_by_world(f.kind)) {
+        std::string what;
+        f.append_what(what);
+        world_->note(what);
+    }
+    if (node && to) return apply_to_link(f, *node, *to);
+    if (node)
+        apply_to_node(f, *node);
+    else
+        apply_to_all(f);
+    return true;
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply_to_link(const fault& f, trace::node_id from,
+                                                trace::node_id to) {
+    links& all = world_->links();
+    switch (f.kind) {
+        case fault_kind::cut: world_->cut(from, to); break;
+        case fault_kind::hold: world_->hold(from, to); break;
+        case fault_kind::release: world_->release(from, to); break;
+        case fault_kind::link_well: make_link_well(from, to); break;
+        default: all.set_profile(from, to, f.change.applied_to(all.profile(from, to))); break;
+    }
+    return true;
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_node(const fault& f, trace::node_id id) {
+    switch (f.kind) {
+        case fault_kind::crash: world_->crash(id); break;
+        case fault_kind::restart: world_->restart(id); break;
+        case fault_kind::resume: world_->resume(id); break;
+        case fault_kind::pause:
+        case fault_kind::suspend:
+            f.kind == fault_kind::pause ? world_->pause(id) : world_->suspend(id);
+            if (f.amount.count() > 0) world_->after(f.amount, [w = world_, id] { w->resume(id); });
+            break;
+        case fault_kind::step:
+        case fault_kind::drift:
+        case fault_kind::freeze:
+        case fault_kind::thaw: apply_to_clock(f, id); break;
+        case fault_kind::clock_offset:
+        case fault_kind::clock_reset: set_clock(f, id); break;
+        default: apply_to_disk(f, id); break;
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
+    switch (f.kind) {
+        case fault_kind::step: world_->step_clock(id, f.amount); break;
+        case fault_kind::drift: world_->set_drift(id, f.rate); break;
+        case fault_kind::freeze:
+            world_->freeze_clock(id);
+            if (f.amount.count() > 0)
+                world_->after(f.amount, [w = world_, id] { w->thaw_clock(id); });
+            break;
+        default: world_->thaw_clock(id); break;
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::set_clock(const fault& f, trace::node_id id) {
+    const bool is_reset = f.kind == fault_kind::clock_reset;
+    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
+    if (!is_reset) world_->step_clock(id, f.offset);
+    wrong_clocks_.insert(id);
+    if (f.amount.count() > 0)
+        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
+    disk& d = world_->at(id).disk();
+    disk_profile profile = d.profile();
+    switch (f.kind) {
+        case fault_kind::disk_corrupt: return d.corrupt(f.file);
+        case fault_kind::disk_misdirect: return d.misdirect(f.file);
+        case fault_kind::disk_wipe: return d.wipe();
+        case fault_kind::disk_well: return make_disk_well(id);
+        case fault_kind::disk_full: profile.capacity = 0; break;
+        case fault_kind::disk_slow: profile.sync = latency::uniform(f.sync.low, f.sync.high); break;
+        default: profile.failure = f.failing.value(); break;
+    }
+    d.set_profile(profile);
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_all(const fault& f) {
+    links& all = world_->links();
+    switch (f.kind) {
+        case fault_kind::partition: return partition(f.groups);
+        case fault_kind::heal: return world_->heal();
+        case fault_kind::links:
+            return for_each_link([&](trace::node_id from, trace::node_id to) {
+                all.set_profile(from, to, f.change.applied_to(all.profile(from, to)));
+            });
+        case fault_kind::links_well:
+            return for_each_link(
+                [&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
+        case fault_kind::calm: return calm();
+        default: COTERIE_ASSERT(false);
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::partition(const std::vector<std::vector<std::string>>& groups) {
+    std::vector<std::vector<trace::node_id>> found;
+    for (const auto& group : groups) {
+        found.emplace_back();
+        for (const std::string& name : group)
+            if (const auto id = world_->find(name)) found.back().push_back(*id);
+        if (found.back().empty()) found.pop_back();
+    }
+    world_->partition(found);
+}
+
+COTERIE_DETAIL_DECL void nemesis::calm() {
+    world_->heal();
+    for_each_link([&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
+    for (trace::node_id id = 0; id < world_->node_count(); ++id) {
+        make_disk_well(id);
+        world_->thaw_clock(id);
+        world_->set_drift(id, {});
+        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
+        world_->resume(id);
+        if (world_->at(id).state() == node_state::down) world_->restart(id);
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::make_link_well(trace::node_id from, trace::node_id to) {
+    const bool known = from < nodes_ && to < nodes_;
+    world_->links().set_profile(from, to,
+                                known ? links_[std::size_t{from} * nodes_ + to] : link_profile{});
+}
+
+COTERIE_DETAIL_DECL void nemesis::make_disk_well(trace::node_id id) {
+    world_->at(id).disk().set_profile(id < nodes_ ? disks_[id] : disk_profile{});
+}
+
+#endif
 
 }
 

@@ -133,6 +133,12 @@ if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
     coterie_module_needs(consensus consensus_search)
 endif()
 
+# Only a program of two units shows that an explicit instantiation has all that its users need.
+add_executable(extern_protocol consensus/extern_protocol/counter.cpp consensus/extern_protocol/extern_protocol_test.cpp)
+target_link_libraries(extern_protocol PRIVATE coterie_test_support coterie::compiled coterie_warnings)
+coterie_add_test(consensus.extern_protocol consensus extern_protocol)
+coterie_module_needs(consensus extern_protocol)
+
 # No case may fall between the tiers.
 coterie_add_test(
     tiers.complete tiers ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/unreached_tests.py ${CMAKE_CTEST_COMMAND}
