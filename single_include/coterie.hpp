@@ -9289,7 +9289,10 @@ public:
         : at_(new T(std::forward<Args>(args)...)) {}
     boxed(const boxed& other) : at_(other.has_value() ? new T(*other) : nullptr) {}
     boxed(boxed&& other) noexcept : at_(std::exchange(other.at_, nullptr)) {}
-    boxed& operator=(const boxed& other) { return *this = boxed(other); }
+    boxed& operator=(const boxed& other) {
+        if (this != &other) *this = boxed(other);
+        return *this;
+    }
 
     boxed& operator=(boxed&& other) noexcept {
         delete std::exchange(at_, nullptr);

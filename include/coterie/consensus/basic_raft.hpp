@@ -20,7 +20,6 @@
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
-#include <coterie/consensus/quorum_config.hpp>
 #include <coterie/consensus/raft_calls.hpp>  // IWYU pragma: export
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
@@ -31,9 +30,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
-#include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 

@@ -5,7 +5,6 @@
 // cancelled, or when the node stops. The functions are defined in core/impl/call_table.hpp.
 
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>

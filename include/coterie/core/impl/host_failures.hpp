@@ -4,7 +4,7 @@
 // How a host stops, and how it passes on the exceptions of users' code. core/host.hpp includes this header.
 
 #include <cstddef>
-#include <exception>
+#include <exception>  // IWYU pragma: keep
 #include <string>
 #include <utility>
 

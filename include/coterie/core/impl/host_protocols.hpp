@@ -4,6 +4,8 @@
 // How a host adds its protocols, finds them, and reports their status. core/host.hpp includes this header.
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +21,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/core/random.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/wire.hpp>

@@ -15,6 +15,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/try_catch.hpp>
+#include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/detail/typed_call.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/protocol.hpp>

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/detail/raft_state.hpp>

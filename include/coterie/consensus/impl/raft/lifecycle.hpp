@@ -16,7 +16,6 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
-#include <coterie/consensus/detail/names.hpp>
 #include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>

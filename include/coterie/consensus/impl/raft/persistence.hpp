@@ -9,12 +9,12 @@
 #include <vector>
 
 #include <coterie/consensus/basic_raft.hpp>
-#include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/names.hpp>
 #include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/protocol.hpp>

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/detail/raft_state.hpp>
