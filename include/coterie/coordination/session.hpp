@@ -234,13 +234,9 @@ private:
     bool is_renewing_ = false;
 };
 
-// --- details: requests -----------------------------------------------------------------------------
-
-// --- details: the lease ----------------------------------------------------------------------------
-
-// --- details: transactions -------------------------------------------------------------------------
-
 #if COTERIE_DETAIL_DEFINITIONS
+
+// --- details: requests -----------------------------------------------------------------------------
 
 COTERIE_DETAIL_DECL void session::send(std::uint64_t question, call& c, steady_time now) {
     const request_kind what = c.asked.what;
@@ -426,6 +422,8 @@ COTERIE_DETAIL_DECL std::optional<steady_time> session::next_deadline() const {
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
+// --- details: the lease ----------------------------------------------------------------------------
+
 COTERIE_DETAIL_DECL void session::want_lease(steady_time now) {
     if (lease_.number() != 0 || std::exchange(is_asking_, true)) return;
     begin({.asked = {.what = request_kind::grant,
@@ -518,6 +516,8 @@ COTERIE_DETAIL_DECL void session::close(std::uint64_t owner, steady_time now) {
     if (number == 0) return report(owner, request_kind::revoke, {});
     begin({.asked = {.what = request_kind::revoke, .lease = number}, .owner = owner}, now);
 }
+
+// --- details: transactions -------------------------------------------------------------------------
 
 COTERIE_DETAIL_DECL void session::commit(std::uint64_t owner, transaction t, steady_time now) {
     if (waiting() >= options_.max_waiting) return report_commit(owner, store_errc::unavailable);

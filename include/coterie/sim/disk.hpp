@@ -203,21 +203,6 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-// --- details: names ----------------------------------------------------------------------------------
-
-template <class Affected>
-void disk::make_names_durable(Affected affected) {
-    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
-        const bool now = affected(r);
-        if (now) apply(durable_names_, r);
-        return now;
-    });
-    renamings_.erase(done, renamings_.end());
-    forget_nameless();
-}
-
-// --- details: syncs and crashes ----------------------------------------------------------------------
-
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL bool disk::has_room(std::uint64_t more) const noexcept {
@@ -300,6 +285,8 @@ COTERIE_DETAIL_DECL void disk::apply(bytes& content, const write& w) {
     std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
 }
 
+// --- details: names ----------------------------------------------------------------------------------
+
 COTERIE_DETAIL_DECL void disk::apply(name_table& names, const renaming& r) {
     if (!r.gone.empty()) names.erase(r.gone);
     if (r.file != 0) names[r.name] = r.file;
@@ -330,6 +317,17 @@ COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from
     return {};
 }
 
+template <class Affected>
+void disk::make_names_durable(Affected affected) {
+    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
+        const bool now = affected(r);
+        if (now) apply(durable_names_, r);
+        return now;
+    });
+    renamings_.erase(done, renamings_.end());
+    forget_nameless();
+}
+
 COTERIE_DETAIL_DECL void disk::forget_nameless() {
     // Only when most are nameless, so that it costs little.
     const std::size_t named_at_most = names_.size() + durable_names_.size() + renamings_.size();
@@ -356,6 +354,8 @@ COTERIE_DETAIL_DECL expected<std::vector<file_entry>, file_errc> disk::list(
     }
     return found;
 }
+
+// --- details: syncs and crashes ----------------------------------------------------------------------
 
 // What does not survive is lost at the next crash, since nothing is left that a later sync would write.
 COTERIE_DETAIL_DECL void disk::write_out(content& c, std::uint64_t up_to, double survival) {
