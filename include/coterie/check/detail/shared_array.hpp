@@ -7,7 +7,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>  // IWYU pragma: keep (std::hash)
 #include <utility>
@@ -23,9 +22,9 @@ class shared_array {
 public:
     /// Returns the value at an index, or null. Complexity: logarithmic in the index.
     [[nodiscard]] const V* find(std::size_t at) const noexcept {
-        const node* n = root_.get();
+        const node* n = root_.to;
         for (std::size_t bit = first_bit(at); n != nullptr && bit != 0; bit /= 2)
-            n = n->sides[side(at, bit)].get();
+            n = n->sides[side(at, bit)].to;
         return n != nullptr && n->value.has_value() ? &*n->value : nullptr;
     }
 
@@ -42,16 +41,33 @@ public:
     [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
 
     friend bool operator==(const shared_array& a, const shared_array& b) {
-        return a.hash_ == b.hash_ && are_equal(a.root_.get(), b.root_.get());
+        return a.hash_ == b.hash_ && are_equal(a.root_.to, b.root_.to);
     }
 
 private:
     struct node;
-    using link = std::shared_ptr<const node>;
+
+    /// A counted pointer. With std::shared_ptr, a change of the array takes about a fifth longer.
+    struct link {
+        node* to = nullptr;
+
+        link() = default;
+        link(const link& other) noexcept : to(other.to) {
+            if (to != nullptr) ++to->owners;
+        }
+        link& operator=(link other) noexcept {
+            std::swap(to, other.to);
+            return *this;
+        }
+        ~link() {
+            if (to != nullptr && --to->owners == 0) delete to;
+        }
+    };
 
     struct node {
         std::optional<V> value;
         link sides[2];
+        std::size_t owners = 1;
     };
 
     /// The bits of at + 1 below the highest one are the path from the root, as in a binary heap.
@@ -65,24 +81,25 @@ private:
     }
 
     void assign(link& from, std::size_t at, std::size_t bit, std::optional<V>& value) {
-        auto fresh = from != nullptr ? std::make_shared<node>(*from) : std::make_shared<node>();
-        node& n = *fresh;
+        link fresh;
+        fresh.to = from.to != nullptr ? new node(*from.to) : new node();
+        node& n = *fresh.to;
+        n.owners = 1;
         if (bit == 0)
             n.value = std::move(value);
         else
             assign(n.sides[side(at, bit)], at, bit / 2, value);
-        // The allocator adds two words, and so does the control block.
-        bytes_ += sizeof(node) + 4 * sizeof(void*) + heap_bytes_of(n.value);
+        bytes_ += sizeof(node) + 2 * sizeof(void*) + heap_bytes_of(n.value);
         // Empty nodes are removed, so that equal arrays have the same shape.
         const bool is_empty =
-            !n.value.has_value() && n.sides[0] == nullptr && n.sides[1] == nullptr;
-        from = is_empty ? nullptr : std::move(fresh);
+            !n.value.has_value() && n.sides[0].to == nullptr && n.sides[1].to == nullptr;
+        from = is_empty ? link() : fresh;
     }
 
     static bool are_equal(const node* a, const node* b) {
         if (a == b || a == nullptr || b == nullptr) return a == b;
-        return a->value == b->value && are_equal(a->sides[0].get(), b->sides[0].get()) &&
-               are_equal(a->sides[1].get(), b->sides[1].get());
+        return a->value == b->value && are_equal(a->sides[0].to, b->sides[0].to) &&
+               are_equal(a->sides[1].to, b->sides[1].to);
     }
 
     link root_;
