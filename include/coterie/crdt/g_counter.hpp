@@ -106,8 +106,8 @@ private:
     }
 
     /// Adds to the count of `r`, and makes an empty counter the delta. Returns: whether the value fits.
-    [[nodiscard, gnu::always_inline]] bool count(const Replica& r, std::uint64_t n,
-                                                 g_counter& delta) {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] bool count(const Replica& r, std::uint64_t n,
+                                                           g_counter& delta) {
         if (n > no_bound - bound_) [[unlikely]] {
             bound_ = value();
             if (n > no_bound - bound_) return false;

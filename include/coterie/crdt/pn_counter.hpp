@@ -83,7 +83,7 @@ private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
 
-    [[gnu::always_inline]] expected<pn_counter, crdt_errc> count(
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] expected<pn_counter, crdt_errc> count(
         g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
         expected<pn_counter, crdt_errc> delta;
         if (!amount.is_exact()) {

@@ -190,7 +190,7 @@ private:
     }
 
     /// The place of a replica, or size().
-    [[nodiscard, gnu::always_inline]] std::size_t find(const Replica& r) const {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(const Replica& r) const {
         const std::size_t n = size();
         if (n > most_to_scan) return search(r);
         const Replica* const all = replicas_.data();
@@ -281,7 +281,8 @@ private:
     }
 
     /// Requires: the sizes are equal.
-    [[nodiscard, gnu::always_inline]] bool has_replicas_of(const counter_table& other) const {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] bool has_replicas_of(
+        const counter_table& other) const {
         if constexpr (std::has_unique_object_representations_v<Replica> &&
                       std::is_trivially_copyable_v<Replica>) {
             return empty() || std::memcmp(replicas_.data(), other.replicas_.data(),

@@ -76,7 +76,7 @@ public:
 
     /// Requires: no argument refers to an element.
     template <class... Args>
-    [[gnu::always_inline]] T& emplace_back(Args&&... args) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] T& emplace_back(Args&&... args) {
         if (size_ == capacity_) [[unlikely]] {
             // Small elements start with a cache line, since each growth costs more than that memory.
             constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
@@ -136,7 +136,7 @@ private:
         }
         size_ = size;
     }
-    [[gnu::always_inline]] void release() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void release() noexcept {
         clear();
         if (data_ != buffer()) allocator().deallocate(data_, capacity_);
     }

@@ -79,7 +79,7 @@ bool admit_column(reader& r, const counter_runs& runs, const seen_of<Replica>& s
 }
 
 template <class T>
-[[gnu::always_inline]] inline T decode_value(reader& r) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline T decode_value(reader& r) {
     if constexpr (coterie::detail::wire_word<T>) {
         return r.fixed<T>();
     } else {

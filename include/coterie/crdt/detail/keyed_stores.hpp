@@ -28,22 +28,28 @@ struct dot_under_key {
     const void* under;
 };
 
-/// Sorts by key, and the dots of a key in their order. `is_before(a, b)` compares the keys of two entries.
+/// Sorts by key, and the dots of a key in their order. `is_before(a, b)` compares the keys of two entries. If it is null,
+/// only the dots count.
 template <replica_name Replica>
 void sort_by_key(std::vector<dot_under_key<Replica>>& dots,
                  bool (*is_before)(const void*, const void*)) {
     std::sort(dots.begin(), dots.end(), [is_before](const auto& a, const auto& b) {
-        return a.under == b.under ? a.at < b.at : is_before(a.under, b.under);
+        return is_before == nullptr || a.under == b.under ? a.at < b.at
+                                                          : is_before(a.under, b.under);
     });
 }
 
 /// Whether a dot is there twice.
 template <replica_name Replica>
 [[nodiscard]] bool is_any_twice(std::vector<dot<Replica>> dots) {
-    // Any order will do. That of the counters is quick.
-    std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
-        return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
-    });
+    // Any order will do. The usual one is compiled anyway, and that of the counters spares comparisons of texts.
+    if constexpr (std::is_trivially_copyable_v<Replica>) {
+        std::sort(dots.begin(), dots.end());
+    } else {
+        std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
+            return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
+        });
+    }
     return std::adjacent_find(dots.begin(), dots.end()) != dots.end();
 }
 
@@ -74,7 +80,7 @@ public:
     }
 
     void build(std::vector<dot_under_key<Replica>> all) {
-        std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.at < b.at; });
+        sort_by_key(all, nullptr);
         events_.clear();
         for (auto& x : all) events_.append(std::move(x));
         is_built_ = true;
