@@ -84,11 +84,12 @@ class Programs(unittest.TestCase):
             self.call(sys.executable, ROOT / "tests/support/run_unittest.py", ROOT / "tests/processes" / file, case,
                       COTERIE_PROGRAMS=str(self.folder / "tests/processes"))
 
-    def check_include(self, standard: int, more_code: str = "") -> None:
-        self.source.write_text(unit_of_programs(standard) + more_code)
+    def check_include(self, standard: int, includes: str = "") -> None:
+        self.source.write_text(includes + unit_of_programs(standard))
         libraries = self.call("pkg-config", "--cflags", "--libs", "cpp-httplib", "openssl").split()
+        # g++ emits the coroutines of the adapter for ZooKeeper, even where nothing calls them.
         self.call(COMPILER, f"-std=c++{standard}", f"-I{headers.INCLUDE}", "-DASIO_STANDALONE", *WARNINGS, self.source,
-                  "-o", "programs", "-pthread", *libraries)
+                  "-o", "programs", "-pthread", "-lzookeeper_mt", *libraries)
         self.check_programs(self.folder / "programs")
 
     def check_cmake(self, origin: str, target: str) -> None:

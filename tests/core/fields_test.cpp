@@ -4,6 +4,7 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 
@@ -136,6 +137,10 @@ public:
     [[nodiscard]] auto end() const { return items_.end(); }
     [[nodiscard]] std::size_t size() const { return items_.size(); }
     COTERIE_FIELDS(items_, hash)
+#if !COTERIE_DETAIL_CONSTEXPR_CONTAINERS
+    // g++ 11 needs this for a class with a private vector: see "Computed defaults" in docs/serialization.md.
+    static constexpr bool has_constant_defaults = true;
+#endif
     bool operator==(const stack&) const = default;
 
     std::uint8_t hash = 9;
