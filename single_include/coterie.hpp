@@ -1911,7 +1911,7 @@ public:
     }
 
     template <class... Args>
-    [[gnu::always_inline]] T& emplace_back(Args&&... args) {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] T& emplace_back(Args&&... args) {
         if (size_ == capacity_) [[unlikely]] {
 
             constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
@@ -1970,7 +1970,7 @@ private:
         }
         size_ = size;
     }
-    [[gnu::always_inline]] void release() noexcept {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void release() noexcept {
         clear();
         if (data_ != buffer()) allocator().deallocate(data_, capacity_);
     }
@@ -3055,7 +3055,7 @@ private:
                                         replicas_.begin());
     }
 
-    [[nodiscard, gnu::always_inline]] std::size_t find(const Replica& r) const {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(const Replica& r) const {
         const std::size_t n = size();
         if (n > most_to_scan) return search(r);
         const Replica* const all = replicas_.data();
@@ -3144,7 +3144,8 @@ private:
         return ordering_of({any_less || q != q_end, any_greater || p != p_end});
     }
 
-    [[nodiscard, gnu::always_inline]] bool has_replicas_of(const counter_table& other) const {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] bool has_replicas_of(
+        const counter_table& other) const {
         if constexpr (std::has_unique_object_representations_v<Replica> &&
                       std::is_trivially_copyable_v<Replica>) {
             return empty() || std::memcmp(replicas_.data(), other.replicas_.data(),
@@ -11840,8 +11841,8 @@ private:
         return detail::sum_of(counts_.counters());
     }
 
-    [[nodiscard, gnu::always_inline]] bool count(const Replica& r, std::uint64_t n,
-                                                 g_counter& delta) {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] bool count(const Replica& r, std::uint64_t n,
+                                                           g_counter& delta) {
         if (n > no_bound - bound_) [[unlikely]] {
             bound_ = value();
             if (n > no_bound - bound_) return false;
@@ -12726,7 +12727,7 @@ private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
 
-    [[gnu::always_inline]] expected<pn_counter, crdt_errc> count(
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] expected<pn_counter, crdt_errc> count(
         g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
         expected<pn_counter, crdt_errc> delta;
         if (!amount.is_exact()) {
@@ -12982,16 +12983,21 @@ template <replica_name Replica>
 void sort_by_key(std::vector<dot_under_key<Replica>>& dots,
                  bool (*is_before)(const void*, const void*)) {
     std::sort(dots.begin(), dots.end(), [is_before](const auto& a, const auto& b) {
-        return a.under == b.under ? a.at < b.at : is_before(a.under, b.under);
+        return is_before == nullptr || a.under == b.under ? a.at < b.at
+                                                          : is_before(a.under, b.under);
     });
 }
 
 template <replica_name Replica>
 [[nodiscard]] bool is_any_twice(std::vector<dot<Replica>> dots) {
 
-    std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
-        return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
-    });
+    if constexpr (std::is_trivially_copyable_v<Replica>) {
+        std::sort(dots.begin(), dots.end());
+    } else {
+        std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
+            return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
+        });
+    }
     return std::adjacent_find(dots.begin(), dots.end()) != dots.end();
 }
 
@@ -13021,7 +13027,7 @@ public:
     }
 
     void build(std::vector<dot_under_key<Replica>> all) {
-        std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.at < b.at; });
+        sort_by_key(all, nullptr);
         events_.clear();
         for (auto& x : all) events_.append(std::move(x));
         is_built_ = true;
@@ -15139,7 +15145,7 @@ bool admit_column(reader& r, const counter_runs& runs, const seen_of<Replica>& s
 }
 
 template <class T>
-[[gnu::always_inline]] inline T decode_value(reader& r) {
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline T decode_value(reader& r) {
     if constexpr (coterie::detail::wire_word<T>) {
         return r.fixed<T>();
     } else {
@@ -30697,7 +30703,6 @@ private:
 };
 
 }
-#include <memory>
 
 // <coterie/check/detail/shared_array.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
@@ -30707,9 +30712,9 @@ class shared_array {
 public:
 
     [[nodiscard]] const V* find(std::size_t at) const noexcept {
-        const node* n = root_.get();
+        const node* n = root_.to;
         for (std::size_t bit = first_bit(at); n != nullptr && bit != 0; bit /= 2)
-            n = n->sides[side(at, bit)].get();
+            n = n->sides[side(at, bit)].to;
         return n != nullptr && n->value.has_value() ? &*n->value : nullptr;
     }
 
@@ -30725,16 +30730,32 @@ public:
     [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
 
     friend bool operator==(const shared_array& a, const shared_array& b) {
-        return a.hash_ == b.hash_ && are_equal(a.root_.get(), b.root_.get());
+        return a.hash_ == b.hash_ && are_equal(a.root_.to, b.root_.to);
     }
 
 private:
     struct node;
-    using link = std::shared_ptr<const node>;
+
+    struct link {
+        node* to = nullptr;
+
+        link() = default;
+        link(const link& other) noexcept : to(other.to) {
+            if (to != nullptr) ++to->owners;
+        }
+        link& operator=(link other) noexcept {
+            std::swap(to, other.to);
+            return *this;
+        }
+        ~link() {
+            if (to != nullptr && --to->owners == 0) delete to;
+        }
+    };
 
     struct node {
         std::optional<V> value;
         link sides[2];
+        std::size_t owners = 1;
     };
 
     static std::size_t first_bit(std::size_t at) noexcept { return std::bit_floor(at + 1) / 2; }
@@ -30747,24 +30768,25 @@ private:
     }
 
     void assign(link& from, std::size_t at, std::size_t bit, std::optional<V>& value) {
-        auto fresh = from != nullptr ? std::make_shared<node>(*from) : std::make_shared<node>();
-        node& n = *fresh;
+        link fresh;
+        fresh.to = from.to != nullptr ? new node(*from.to) : new node();
+        node& n = *fresh.to;
+        n.owners = 1;
         if (bit == 0)
             n.value = std::move(value);
         else
             assign(n.sides[side(at, bit)], at, bit / 2, value);
-
-        bytes_ += sizeof(node) + 4 * sizeof(void*) + heap_bytes_of(n.value);
+        bytes_ += sizeof(node) + 2 * sizeof(void*) + heap_bytes_of(n.value);
 
         const bool is_empty =
-            !n.value.has_value() && n.sides[0] == nullptr && n.sides[1] == nullptr;
-        from = is_empty ? nullptr : std::move(fresh);
+            !n.value.has_value() && n.sides[0].to == nullptr && n.sides[1].to == nullptr;
+        from = is_empty ? link() : fresh;
     }
 
     static bool are_equal(const node* a, const node* b) {
         if (a == b || a == nullptr || b == nullptr) return a == b;
-        return a->value == b->value && are_equal(a->sides[0].get(), b->sides[0].get()) &&
-               are_equal(a->sides[1].get(), b->sides[1].get());
+        return a->value == b->value && are_equal(a->sides[0].to, b->sides[0].to) &&
+               are_equal(a->sides[1].to, b->sides[1].to);
     }
 
     link root_;
@@ -71301,17 +71323,6 @@ private:
     std::uint64_t time_ = 0;
 };
 
-template <class Affected>
-void disk::make_names_durable(Affected affected) {
-    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
-        const bool now = affected(r);
-        if (now) apply(durable_names_, r);
-        return now;
-    });
-    renamings_.erase(done, renamings_.end());
-    forget_nameless();
-}
-
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL bool disk::has_room(std::uint64_t more) const noexcept {
@@ -71422,6 +71433,17 @@ COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from
     contents_.at(found->second).changed = time_;
     change_names(to, found->second, from);
     return {};
+}
+
+template <class Affected>
+void disk::make_names_durable(Affected affected) {
+    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
+        const bool now = affected(r);
+        if (now) apply(durable_names_, r);
+        return now;
+    });
+    renamings_.erase(done, renamings_.end());
+    forget_nameless();
 }
 
 COTERIE_DETAIL_DECL void disk::forget_nameless() {
