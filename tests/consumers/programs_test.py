@@ -86,10 +86,10 @@ class Programs(unittest.TestCase):
 
     def check_include(self, standard: int, includes: str = "") -> None:
         self.source.write_text(includes + unit_of_programs(standard))
-        libraries = self.call("pkg-config", "--cflags", "--libs", "cpp-httplib", "openssl").split()
-        # g++ emits the coroutines of the adapter for ZooKeeper, even where nothing calls them.
+        libraries = self.call("pkg-config", "--cflags", "--libs", "cpp-httplib", "openssl", "libsodium", "sqlite3")
+        # g++ emits some functions of the adapters even where nothing calls them, so their libraries are linked.
         self.call(COMPILER, f"-std=c++{standard}", f"-I{headers.INCLUDE}", "-DASIO_STANDALONE", *WARNINGS, self.source,
-                  "-o", "programs", "-pthread", "-lzookeeper_mt", *libraries)
+                  "-o", "programs", "-pthread", "-lzookeeper_mt", *libraries.split())
         self.check_programs(self.folder / "programs")
 
     def check_cmake(self, origin: str, target: str) -> None:
