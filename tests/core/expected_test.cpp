@@ -229,6 +229,18 @@ TEST_CASE("expected compares its state first, also at compile time") {
     STATIC_REQUIRE((unexpected(1) == unexpected(1L)));
 }
 
+// With the std::expected of libstdc++ 12 this comparison does not compile.
+#if !COTERIE_HAS_STD_EXPECTED
+TEST_CASE("a class that derives from expected is compared as one, and not as a value") {
+    struct derived : number {
+        using number::number;
+    };
+    const derived first(unexpect, 1);
+    CHECK((first == derived(unexpect, 1)));
+    CHECK((first != derived(unexpect, 2)));
+}
+#endif
+
 // The std::expected of libstdc++ 12 is older than these parts of the standard.
 #if !COTERIE_HAS_STD_EXPECTED || __cpp_lib_expected >= 202211L
 TEST_CASE("the monadic operations of expected call their function in one state only") {

@@ -9,6 +9,7 @@
 
 #if !COTERIE_HAS_STD_EXPECTED
 // <optional> needs std::construct_at and std::addressof too. <memory> would double the cost of a small header.
+#include <cstdlib>
 #include <initializer_list>
 #include <optional>
 #include <tuple>
@@ -39,6 +40,11 @@ template <class T>
 inline constexpr bool is_expected_type = false;
 template <class T, class E>
 inline constexpr bool is_expected_type<expected<T, E>> = true;
+
+template <class T, class E>
+void take_expected(const expected<T, E>& /*any*/);
+template <class T>
+concept derived_from_expected = requires(const T& x) { detail::take_expected(x); };
 
 /// What `expected<void, E>` holds on success, so that one class serves all value types.
 struct void_value {
@@ -315,18 +321,28 @@ public:
     constexpr T* operator->() noexcept
         requires(!std::is_void_v<T>)
     {
-        return std::addressof(value_);
+        return std::addressof(**this);
     }
     constexpr const T* operator->() const noexcept
         requires(!std::is_void_v<T>)
     {
-        return std::addressof(value_);
+        return std::addressof(**this);
     }
 
-    constexpr lvalue operator*() & noexcept { return static_cast<lvalue>(value_); }
-    constexpr const_lvalue operator*() const& noexcept { return static_cast<const_lvalue>(value_); }
-    constexpr rvalue operator*() && noexcept { return static_cast<rvalue>(value_); }
+    constexpr lvalue operator*() & noexcept {
+        abort_unless(has_value_);
+        return static_cast<lvalue>(value_);
+    }
+    constexpr const_lvalue operator*() const& noexcept {
+        abort_unless(has_value_);
+        return static_cast<const_lvalue>(value_);
+    }
+    constexpr rvalue operator*() && noexcept {
+        abort_unless(has_value_);
+        return static_cast<rvalue>(value_);
+    }
     constexpr const_rvalue operator*() const&& noexcept {
+        abort_unless(has_value_);
         return static_cast<const_rvalue>(value_);
     }
 
@@ -346,10 +362,22 @@ public:
     constexpr const_rvalue value() const&& { return static_cast<const_rvalue>(value()); }
     // NOLINTEND(modernize-use-nodiscard)
 
-    [[nodiscard]] constexpr E& error() & noexcept { return error_; }
-    [[nodiscard]] constexpr const E& error() const& noexcept { return error_; }
-    [[nodiscard]] constexpr E&& error() && noexcept { return std::move(error_); }
-    [[nodiscard]] constexpr const E&& error() const&& noexcept { return std::move(error_); }
+    [[nodiscard]] constexpr E& error() & noexcept {
+        abort_unless(!has_value_);
+        return error_;
+    }
+    [[nodiscard]] constexpr const E& error() const& noexcept {
+        abort_unless(!has_value_);
+        return error_;
+    }
+    [[nodiscard]] constexpr E&& error() && noexcept {
+        abort_unless(!has_value_);
+        return std::move(error_);
+    }
+    [[nodiscard]] constexpr const E&& error() const&& noexcept {
+        abort_unless(!has_value_);
+        return std::move(error_);
+    }
 
     template <class U = slot>
         requires(!std::is_void_v<T>)
@@ -445,7 +473,7 @@ public:
         return has_value_ ? value_ == other.value_ : error_ == other.error_;
     }
     template <class U>
-        requires(!std::is_void_v<T> && !detail::is_expected_type<U>)
+        requires(!std::is_void_v<T> && !detail::derived_from_expected<U>)
     constexpr bool operator==(const U& other) const {
         return has_value_ && value_ == other;
     }
@@ -465,6 +493,10 @@ private:
     constexpr expected(detail::error_from_call /*tag*/, Make make)
         : error_(make()), has_value_(false) {}
 
+    // Reading the inactive member is undefined. A hardened standard library ends the program there too.
+    static constexpr void abort_unless(bool is_active) noexcept {
+        if (!is_active) std::abort();
+    }
     template <class Other>
     constexpr void construct_from(Other&& other) {
         if (has_value_)
