@@ -10,12 +10,16 @@ function(coterie_add_compiled name headers)
         return()
     endif()
     add_library(coterie_${name} STATIC EXCLUDE_FROM_ALL ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/compiled.cpp)
-    add_library(coterie::${name} ALIAS coterie_${name})
+    # Unlike an alias, an imported target can be a dependency of a library that the consumer exports.
+    add_library(coterie::${name} INTERFACE IMPORTED GLOBAL)
+    target_link_libraries(coterie::${name} INTERFACE coterie_${name})
+    # The headers would otherwise count as the system's, which hides their warnings from the project's own tests.
+    set_target_properties(coterie::${name} PROPERTIES SYSTEM OFF)
     target_link_libraries(coterie_${name} PUBLIC ${headers})
     target_compile_definitions(coterie_${name} PUBLIC COTERIE_SEPARATE_COMPILATION)
     # A shared library may link it too. The first flag keeps its functions inlinable all the same, and the second lets
     # the linker drop those that a program does not use.
-    set_target_properties(coterie_${name} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+    set_target_properties(coterie_${name} PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
     if(CMAKE_CXX_COMPILER_ID MATCHES "GNU|Clang" AND CMAKE_EXECUTABLE_FORMAT STREQUAL "ELF")
         target_compile_options(coterie_${name} PRIVATE -fno-semantic-interposition -ffunction-sections)
     endif()

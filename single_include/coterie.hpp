@@ -67,6 +67,8 @@
 #ifdef COTERIE_WITH_TRACE
 #include <coterie/trace.hpp>
 #endif
+#elif defined(COTERIE_SEPARATE_COMPILATION)
+#error "The single header has no separate compilation. Do not define COTERIE_SEPARATE_COMPILATION."
 #else
 #include <chrono>
 #include <compare>
@@ -345,6 +347,7 @@ template <class E>
 // <coterie/core/detail/expected_stand_in.hpp>
 #if !COTERIE_HAS_STD_EXPECTED
 
+#include <cstdlib>
 #include <initializer_list>
 #include <optional>
 #include <tuple>
@@ -374,6 +377,11 @@ template <class T>
 inline constexpr bool is_expected_type = false;
 template <class T, class E>
 inline constexpr bool is_expected_type<expected<T, E>> = true;
+
+template <class T, class E>
+void take_expected(const expected<T, E>&  );
+template <class T>
+concept derived_from_expected = requires(const T& x) { detail::take_expected(x); };
 
 struct void_value {
     explicit void_value() = default;
@@ -638,18 +646,28 @@ public:
     constexpr T* operator->() noexcept
         requires(!std::is_void_v<T>)
     {
-        return std::addressof(value_);
+        return std::addressof(**this);
     }
     constexpr const T* operator->() const noexcept
         requires(!std::is_void_v<T>)
     {
-        return std::addressof(value_);
+        return std::addressof(**this);
     }
 
-    constexpr lvalue operator*() & noexcept { return static_cast<lvalue>(value_); }
-    constexpr const_lvalue operator*() const& noexcept { return static_cast<const_lvalue>(value_); }
-    constexpr rvalue operator*() && noexcept { return static_cast<rvalue>(value_); }
+    constexpr lvalue operator*() & noexcept {
+        abort_unless(has_value_);
+        return static_cast<lvalue>(value_);
+    }
+    constexpr const_lvalue operator*() const& noexcept {
+        abort_unless(has_value_);
+        return static_cast<const_lvalue>(value_);
+    }
+    constexpr rvalue operator*() && noexcept {
+        abort_unless(has_value_);
+        return static_cast<rvalue>(value_);
+    }
     constexpr const_rvalue operator*() const&& noexcept {
+        abort_unless(has_value_);
         return static_cast<const_rvalue>(value_);
     }
 
@@ -667,10 +685,22 @@ public:
     }
     constexpr const_rvalue value() const&& { return static_cast<const_rvalue>(value()); }
 
-    [[nodiscard]] constexpr E& error() & noexcept { return error_; }
-    [[nodiscard]] constexpr const E& error() const& noexcept { return error_; }
-    [[nodiscard]] constexpr E&& error() && noexcept { return std::move(error_); }
-    [[nodiscard]] constexpr const E&& error() const&& noexcept { return std::move(error_); }
+    [[nodiscard]] constexpr E& error() & noexcept {
+        abort_unless(!has_value_);
+        return error_;
+    }
+    [[nodiscard]] constexpr const E& error() const& noexcept {
+        abort_unless(!has_value_);
+        return error_;
+    }
+    [[nodiscard]] constexpr E&& error() && noexcept {
+        abort_unless(!has_value_);
+        return std::move(error_);
+    }
+    [[nodiscard]] constexpr const E&& error() const&& noexcept {
+        abort_unless(!has_value_);
+        return std::move(error_);
+    }
 
     template <class U = slot>
         requires(!std::is_void_v<T>)
@@ -766,7 +796,7 @@ public:
         return has_value_ ? value_ == other.value_ : error_ == other.error_;
     }
     template <class U>
-        requires(!std::is_void_v<T> && !detail::is_expected_type<U>)
+        requires(!std::is_void_v<T> && !detail::derived_from_expected<U>)
     constexpr bool operator==(const U& other) const {
         return has_value_ && value_ == other;
     }
@@ -786,6 +816,9 @@ private:
     constexpr expected(detail::error_from_call  , Make make)
         : error_(make()), has_value_(false) {}
 
+    static constexpr void abort_unless(bool is_active) noexcept {
+        if (!is_active) std::abort();
+    }
     template <class Other>
     constexpr void construct_from(Other&& other) {
         if (has_value_)

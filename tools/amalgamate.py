@@ -47,7 +47,9 @@ GUARD = """\
 #error "The single header is coterie {version}, but <coterie/coterie.hpp> is on the include path in another version. \
 Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
 #endif
-{umbrellas}#else
+{umbrellas}#elif defined(COTERIE_SEPARATE_COMPILATION)
+#error "The single header has no separate compilation. Do not define COTERIE_SEPARATE_COMPILATION."
+#else
 """
 
 

@@ -29,6 +29,7 @@ def for_doxygen(text: str) -> str:
     text = re.sub(r"(?m)^(///.*\ntemplate <.*>\n(?:struct|class) \w+);$", r"\1 {};", text)
     # These macros only choose how the library is compiled.
     text = text.replace("COTERIE_DETAIL_DECL", "inline").replace("COTERIE_DETAIL_ALWAYS_INLINE", "gnu::always_inline")
+    text = text.replace("COTERIE_DETAIL_CONSTEXPR ", "constexpr ")
     # Doxygen takes a private class for a public one if it is defined outside its owner.
     for name in re.findall(r"(?m)^    class (\w+);", "".join(re.findall(r"(?ms)^private:.*?^(?:};|public:)", text))):
         text = re.sub(rf"(?m)^(class .*::){name}\b", rf"\1COTERIE_DETAIL_{name}", text)
@@ -46,6 +47,5 @@ def for_doxygen(text: str) -> str:
     # Doxygen takes a line that begins with "0." or "+" for an item of a list, also in the middle of a sentence.
     text = re.sub(r"(?m)^( */// .*[^.:\n])\n */// (?=\d+\.\s|\+ )", r"\1 ", text)
     # Doxygen would list the members of an inline namespace twice.
-    text = text.replace("COTERIE_DETAIL_CONSTEXPR ", "constexpr ")
     text = text.replace("::inline COTERIE_DETAIL_ABI", "").replace("\ninline namespace", "\nnamespace")
     return COMMENT.sub(lambda comment: PARTS.sub(marked_up, comment[0]), text)

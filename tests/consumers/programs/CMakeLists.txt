@@ -13,3 +13,9 @@ endif()
 
 add_executable(programs ${SOURCE})
 target_link_libraries(programs PRIVATE ${LIBRARIES})
+
+# CMake refuses to export a library whose dependencies are neither imported nor exported.
+add_library(exported INTERFACE)
+target_link_libraries(exported INTERFACE ${LIBRARIES})
+install(TARGETS exported EXPORT exported)
+install(EXPORT exported DESTINATION share/exported)
