@@ -7097,11 +7097,9 @@ constexpr void append_field(std::string& out, std::string_view name, const T& va
 namespace detail {
 
 constexpr bool is_bare_value(std::string_view text) noexcept {
-    for (const char c : text) {
-        const bool is_plain = c > ' ' && c <= '~' && c != '"' && c != '=' && c != '\\';
-        if (!is_plain) return false;
-    }
-    return !text.empty();
+    const auto is_printable = [](char c) { return c > ' ' && c <= '~'; };
+    return !text.empty() && std::all_of(text.begin(), text.end(), is_printable) &&
+           text.find_first_of("\"=\\") == std::string_view::npos;
 }
 
 COTERIE_DETAIL_CONSTEXPR void append_value(std::string& out, std::string_view text) {
@@ -8036,10 +8034,8 @@ private:
     }
 
     [[nodiscard]] peer* find(const Address& at) {
-        for (peer& p : peers_) {
-            if (p.at == at) return &p;
-        }
-        return nullptr;
+        const auto found = std::ranges::find(peers_, at, &peer::at);
+        return found == peers_.end() ? nullptr : &*found;
     }
 
     void buffer(State delta, route to = {}) {
@@ -9623,6 +9619,13 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 template <class T>
 concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS && !defined(__clang__)
+
+template <class T>
+concept constant_by_default = has_constant_default<T>;
+
+#else
+
 template <class T>
 constexpr bool make_default() {
     [[maybe_unused]] const T x = T();
@@ -9688,6 +9691,11 @@ consteval bool is_constant_elsewhere() {
         return detail::has_constant_parts(static_cast<const T*>(nullptr));
     }
 }
+
+template <class T>
+concept constant_by_default = has_constant_default<T> || is_constant_elsewhere<T>();
+
+#endif
 
 }
 
@@ -9998,8 +10006,7 @@ consteval defaults_are kind_of_defaults() {
     if constexpr (describes_its_defaults<T>) {
         return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
     } else {
-        return has_constant_default<T> || is_constant_elsewhere<T>() ? defaults_are::constant
-                                                                     : defaults_are::unknown;
+        return constant_by_default<T> ? defaults_are::constant : defaults_are::unknown;
     }
 }
 
@@ -14318,11 +14325,9 @@ public:
 
     friend bool operator==(const dot_block& a, const dot_block& b) {
         if (!(a.alive_ == b.alive_)) return false;
-        for (std::size_t i = 0; i < a.values_.size(); ++i) {
-            if (!coterie::detail::is_same_value(value_in(a.values_[i]), value_in(b.values_[i])))
-                return false;
-        }
-        return true;
+        return std::ranges::equal(a.values_, b.values_, [](const auto& x, const auto& y) {
+            return coterie::detail::is_same_value(value_in(x), value_in(y));
+        });
     }
 
 private:
@@ -16287,16 +16292,10 @@ inline constexpr auto crockford_values = [] {
     return values;
 }();
 
-struct crockford_pair_table {
-
-    char of[1024][2];
-};
 inline constexpr auto crockford_pairs = [] {
-    crockford_pair_table pairs{};
-    const char* const alphabet = crockford_alphabet.data();
-    for (std::size_t i = 0; i < 1024; ++i) {
-        pairs.of[i][0] = alphabet[i / 32];
-        pairs.of[i][1] = alphabet[i % 32];
+    std::array<std::array<char, 2>, 1024> pairs{};
+    for (std::size_t i = 0; i < pairs.size(); ++i) {
+        pairs[i] = {crockford_alphabet[i / 32], crockford_alphabet[i % 32]};
     }
     return pairs;
 }();
@@ -16304,7 +16303,7 @@ inline constexpr auto crockford_pairs = [] {
 constexpr void crockford_encode(const bits128& bits, std::span<char, crockford_size> out) noexcept {
 
     const auto put = [&out](std::size_t group, std::uint64_t ten_bits) {
-        const auto& pair = crockford_pairs.of[ten_bits & 1023];
+        const auto& pair = crockford_pairs[ten_bits & 1023];
         out[2 * group] = pair[0];
         out[2 * group + 1] = pair[1];
     };
@@ -18509,7 +18508,7 @@ private:
 
 }
 
-// <coterie/core/detail/type_tag.hpp>
+// <coterie/core/detail/type_name.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
@@ -18519,22 +18518,6 @@ consteval const char* text_with_name_of() {
 #else
     return __FUNCSIG__;
 #endif
-}
-
-struct type_tag {
-    const char* name;
-};
-
-template <class T>
-inline constexpr type_tag tag_of{text_with_name_of<T>()};
-
-[[nodiscard]] inline bool is_same_type(const type_tag& a, const type_tag& b) noexcept {
-    return &a == &b || std::strcmp(a.name, b.name) == 0;
-}
-
-template <class T>
-[[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
-    return is_same_type(tag, tag_of<T>);
 }
 
 }
@@ -19589,9 +19572,7 @@ COTERIE_DETAIL_CONSTEXPR expression operator*(const expression& a, const express
 }
 
 COTERIE_DETAIL_CONSTEXPR unsigned expression::find(std::string_view name) const noexcept {
-    unsigned node = 0;
-    while (node < names_.size() && names_[node] != name) ++node;
-    return node;
+    return static_cast<unsigned>(std::find(names_.begin(), names_.end(), name) - names_.begin());
 }
 
 constexpr unsigned expression::member_count(std::size_t gate) const {
@@ -23624,9 +23605,7 @@ private:
     }
 
     constexpr void skip_space() {
-        while (at_ < text_.size() &&
-               (text_[at_] == ' ' || text_[at_] == '\t' || text_[at_] == '\n'))
-            ++at_;
+        at_ = std::min(text_.find_first_not_of(" \t\n", at_), text_.size());
     }
 
     [[nodiscard]] static constexpr bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -24175,8 +24154,7 @@ public:
         : over_(std::size_t{1} << names.size()) {
         for (std::size_t set = 1; set < over_.size(); ++set) {
             if ((set & (set - 1)) == 0) {
-                std::size_t node = 0;
-                while (set >> node != 1) ++node;
+                const auto node = static_cast<std::size_t>(std::countr_zero(set));
                 over_[set].emplace_back(names[node]);
             } else {
                 divide(set, set);
@@ -48855,6 +48833,27 @@ private:
 
     std::map<std::uint64_t, call_id> moved_;
 };
+
+}
+
+// <coterie/core/detail/type_tag.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+struct type_tag {
+    const char* name;
+};
+
+template <class T>
+inline constexpr type_tag tag_of{text_with_name_of<T>()};
+
+[[nodiscard]] inline bool is_same_type(const type_tag& a, const type_tag& b) noexcept {
+    return &a == &b || std::strcmp(a.name, b.name) == 0;
+}
+
+template <class T>
+[[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
+    return is_same_type(tag, tag_of<T>);
+}
 
 }
 

@@ -13,6 +13,7 @@
 //       }
 //   };
 
+#include <algorithm>
 #include <concepts>
 #include <cstdint>
 #include <string>
@@ -43,11 +44,9 @@ namespace detail {
 
 /// Whether a text can stand as a value without quotes.
 constexpr bool is_bare_value(std::string_view text) noexcept {
-    for (const char c : text) {
-        const bool is_plain = c > ' ' && c <= '~' && c != '"' && c != '=' && c != '\\';
-        if (!is_plain) return false;
-    }
-    return !text.empty();
+    const auto is_printable = [](char c) { return c > ' ' && c <= '~'; };
+    return !text.empty() && std::all_of(text.begin(), text.end(), is_printable) &&
+           text.find_first_of("\"=\\") == std::string_view::npos;
 }
 
 COTERIE_DETAIL_CONSTEXPR void append_value(std::string& out, std::string_view text) {

@@ -169,10 +169,8 @@ private:
     }
 
     [[nodiscard]] peer* find(const Address& at) {
-        for (peer& p : peers_) {
-            if (p.at == at) return &p;
-        }
-        return nullptr;
+        const auto found = std::ranges::find(peers_, at, &peer::at);
+        return found == peers_.end() ? nullptr : &*found;
     }
 
     /// Keeps a delta for the peers. Requires: `make_room` was called for it.

@@ -340,9 +340,7 @@ COTERIE_DETAIL_CONSTEXPR expression operator*(const expression& a, const express
 }
 
 COTERIE_DETAIL_CONSTEXPR unsigned expression::find(std::string_view name) const noexcept {
-    unsigned node = 0;
-    while (node < names_.size() && names_[node] != name) ++node;
-    return node;
+    return static_cast<unsigned>(std::find(names_.begin(), names_.end(), name) - names_.begin());
 }
 
 constexpr unsigned expression::member_count(std::size_t gate) const {

@@ -15,6 +15,7 @@
 // A name is a letter or "_", then letters, digits, "_", "-" and ".". The words choose, choose2 and so on, majority
 // and weighted are names too if no "(" follows.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -288,9 +289,7 @@ private:
     }
 
     constexpr void skip_space() {
-        while (at_ < text_.size() &&
-               (text_[at_] == ' ' || text_[at_] == '\t' || text_[at_] == '\n'))
-            ++at_;
+        at_ = std::min(text_.find_first_not_of(" \t\n", at_), text_.size());
     }
 
     [[nodiscard]] static constexpr bool is_digit(char c) { return c >= '0' && c <= '9'; }

@@ -14,6 +14,7 @@
 // are tried once. Five nodes have 1370 expressions.
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -117,8 +118,7 @@ public:
         : over_(std::size_t{1} << names.size()) {
         for (std::size_t set = 1; set < over_.size(); ++set) {
             if ((set & (set - 1)) == 0) {
-                std::size_t node = 0;
-                while (set >> node != 1) ++node;
+                const auto node = static_cast<std::size_t>(std::countr_zero(set));
                 over_[set].emplace_back(names[node]);
             } else {
                 divide(set, set);

@@ -20,6 +20,13 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 template <class T>
 concept has_constant_default = requires { typename std::bool_constant<((void)T(), true)>; };
 
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS && !defined(__clang__)
+
+template <class T>
+concept constant_by_default = has_constant_default<T>;
+
+#else
+
 template <class T>
 constexpr bool make_default() {
     [[maybe_unused]] const T x = T();
@@ -90,5 +97,10 @@ consteval bool is_constant_elsewhere() {
         return detail::has_constant_parts(static_cast<const T*>(nullptr));
     }
 }
+
+template <class T>
+concept constant_by_default = has_constant_default<T> || is_constant_elsewhere<T>();
+
+#endif
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -33,8 +33,7 @@ consteval defaults_are kind_of_defaults() {
     if constexpr (describes_its_defaults<T>) {
         return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
     } else {
-        return has_constant_default<T> || is_constant_elsewhere<T>() ? defaults_are::constant
-                                                                     : defaults_are::unknown;
+        return constant_by_default<T> ? defaults_are::constant : defaults_are::unknown;
     }
 }
 

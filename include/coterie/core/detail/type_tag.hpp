@@ -5,19 +5,9 @@
 
 #include <cstring>
 
-#include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/type_name.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-/// A text that holds the name of a type. Compilers spell it differently.
-template <class T>
-consteval const char* text_with_name_of() {
-#ifdef __GNUC__
-    return __PRETTY_FUNCTION__;
-#else
-    return __FUNCSIG__;
-#endif
-}
 
 struct type_tag {
     const char* name;

@@ -5,6 +5,7 @@
 // order of the slots. A value is found by counting the bits before its own, so a slot costs one bit, and a value
 // its own size. For the library's own headers.
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -81,11 +82,9 @@ public:
 
     friend bool operator==(const dot_block& a, const dot_block& b) {
         if (!(a.alive_ == b.alive_)) return false;
-        for (std::size_t i = 0; i < a.values_.size(); ++i) {
-            if (!coterie::detail::is_same_value(value_in(a.values_[i]), value_in(b.values_[i])))
-                return false;
-        }
-        return true;
+        return std::ranges::equal(a.values_, b.values_, [](const auto& x, const auto& y) {
+            return coterie::detail::is_same_value(value_in(x), value_in(y));
+        });
     }
 
 private:

@@ -46,16 +46,10 @@ inline constexpr auto crockford_values = [] {
 }();
 
 /// The two characters of each ten bits: half as many look-ups.
-struct crockford_pair_table {
-    // A built-in array, since a compiler evaluates each subscript of a class as a call.
-    char of[1024][2];
-};
 inline constexpr auto crockford_pairs = [] {
-    crockford_pair_table pairs{};
-    const char* const alphabet = crockford_alphabet.data();
-    for (std::size_t i = 0; i < 1024; ++i) {
-        pairs.of[i][0] = alphabet[i / 32];
-        pairs.of[i][1] = alphabet[i % 32];
+    std::array<std::array<char, 2>, 1024> pairs{};
+    for (std::size_t i = 0; i < pairs.size(); ++i) {
+        pairs[i] = {crockford_alphabet[i / 32], crockford_alphabet[i % 32]};
     }
     return pairs;
 }();
@@ -63,7 +57,7 @@ inline constexpr auto crockford_pairs = [] {
 constexpr void crockford_encode(const bits128& bits, std::span<char, crockford_size> out) noexcept {
     // 128 bits are 13 groups of 10 with two zero bits in front; the middle group spans both words.
     const auto put = [&out](std::size_t group, std::uint64_t ten_bits) {
-        const auto& pair = crockford_pairs.of[ten_bits & 1023];
+        const auto& pair = crockford_pairs[ten_bits & 1023];
         out[2 * group] = pair[0];
         out[2 * group + 1] = pair[1];
     };

@@ -17,7 +17,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/platform.hpp>
-#include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/detail/type_name.hpp>
 #include <coterie/id/layout.hpp>
 
 // Both language modes share the words, or two generators of one worker in a mixed program would repeat ids.
