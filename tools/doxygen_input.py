@@ -42,6 +42,9 @@ def for_doxygen(text: str) -> str:
     text = re.sub(r"\\copydoc (.*\(.*)", r"See `\1`.", text)
     # Doxygen drops most using-declarations of a class.
     text = re.sub(r"(?m)^( +)using [^=;\n]*::(\w+);", rf"\1using \2 = {USED_FROM_BASE};", text)
+    # It also drops those of the standard's names. The reference shows the mode that has std::expected.
+    text = re.sub(r"(?m)^using (std::(\w+));", r"using \2 = \1;", text)
+    text = text.replace("#if COTERIE_HAS_STD_EXPECTED", "#if 1")
     # Doxygen would copy from the first overload, and not from the nearest one. comment_groups.py makes these copies.
     text = re.sub(r"(?m)\\(copydoc \w+)$", r"\1", text)
     # Doxygen takes a line that begins with "0." or "+" for an item of a list, also in the middle of a sentence.
