@@ -102,7 +102,7 @@ public:
     [[nodiscard]] std::string protocol_name(std::string_view prefix) const {
         std::array<char, id_digits> digits{};
         const std::uint64_t id = ring_->protocol().cluster();
-        const char* const end = std::to_chars(digits.begin(), digits.end(), id, 16).ptr;
+        const char* const end = std::to_chars(digits.data(), digits.data() + id_digits, id, 16).ptr;
         const std::string_view hex(digits.data(), end);
         return (std::string(prefix) + ' ').append(id_digits - hex.size(), '0').append(hex);
     }
