@@ -154,16 +154,9 @@ inline constexpr std::string_view checksummed_mark_prefix = "v1 ";
 /// The text of a mark.
 inline std::string mark_text(sys_milliseconds t, mark_format format = mark_format::plain) {
     const std::string number = std::to_string(t.time_since_epoch().count());
-    const bool has_sum = format != mark_format::plain;
-    std::string text;
-    if (has_sum) text += checksummed_mark_prefix;
-    text += number;
-    if (has_sum) {
-        text += ' ';
-        text += std::to_string(std::int64_t{crc32c(std::as_bytes(std::span(number)))});
-    }
-    text += '\n';
-    return text;
+    if (format == mark_format::plain) return number + '\n';
+    const std::uint32_t sum = crc32c(std::as_bytes(std::span(number)));
+    return std::string(checksummed_mark_prefix) + number + ' ' + std::to_string(sum) + '\n';
 }
 
 }  // namespace detail
