@@ -9669,11 +9669,16 @@ consteval bool has_constant_parts(const Array<T, Size>*  ) {
     return is_constant_elsewhere<T>();
 }
 
+template <class T>
+struct as_member {
+    T member;
+};
+
 struct field_type_check {
     template <class... Field>
     auto operator()(const Field&...  ) const {
         return std::bool_constant<(is_constant_elsewhere<Field>() && ...) &&
-                                  !(makes_constant_default<Field> && ...)>();
+                                  !(makes_constant_default<as_member<Field>> && ...)>();
     }
 };
 

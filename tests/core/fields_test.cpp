@@ -4,6 +4,7 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/constant_default.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
@@ -109,6 +110,21 @@ everything sample() {
             .extra = {true, order{.item = ""}},
             .at = std::chrono::sys_seconds(std::chrono::seconds(64))};
 }
+
+int next_ticket() {
+    static int last = 0;
+    return ++last;
+}
+
+struct unticketed {
+    std::string name;
+};
+
+struct ticketed {
+    std::string name;
+    int ticket = next_ticket();
+    COTERIE_FIELDS(name, ticket)
+};
 
 template <class First>
 struct counted {
@@ -535,6 +551,14 @@ TEST_CASE("fields: decoding keeps to the memory limit") {
 }
 
 #endif
+
+TEST_CASE("a compiler with constant strings takes no computed default beside one for a constant") {
+    // As in the codec, each type is constructed before the compiler is asked about it.
+    const ticketed first;
+    CHECK(first.name == unticketed().name);
+    CHECK(coterie::detail::constant_by_default<ticketed> ==
+          !coterie::detail::has_constant_default<unticketed>);
+}
 
 TEST_CASE("every compiler omits the same defaults") {
     const auto bytes = [](const auto& x) { return to_hex(coterie::encode(x)); };

@@ -72,12 +72,18 @@ consteval bool has_constant_parts(const Array<T, Size>* /*array*/) {
     return is_constant_elsewhere<T>();
 }
 
+/// clang 19 makes a constant of the std::string of libstdc++ 12 only as a member.
+template <class T>
+struct as_member {
+    T member;
+};
+
 /// Tells by its result type whether a field such as a std::string is all that keeps a struct from being a constant.
 struct field_type_check {
     template <class... Field>
     auto operator()(const Field&... /*fields*/) const {
         return std::bool_constant<(is_constant_elsewhere<Field>() && ...) &&
-                                  !(makes_constant_default<Field> && ...)>();
+                                  !(makes_constant_default<as_member<Field>> && ...)>();
     }
 };
 
