@@ -4,6 +4,7 @@
 // Finds the records that a snapshot covers. For consensus/raft.hpp.
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -19,7 +20,7 @@ struct record_position {
 };
 
 /// The last entry of each record since the last snapshot. Where there are many, neighbours are taken together: a
-/// snapshot then covers a few records less than it could. At most 1,024 are kept.
+/// snapshot then leaves out up to 1/256 of the records. At most 1,024 are kept.
 class record_positions {
 public:
     /// A record has this entry, and perhaps earlier ones. Requires: no later record was added.
@@ -28,7 +29,7 @@ public:
             all_.back().last = std::max(all_.back().last, last);
             return;
         }
-        if (all_.size() == most) halve();
+        if (all_.size() == most) thin_out();
         all_.push_back({token, last});
     }
     /// The last record that, like all before it, has no entry after this one. It and those before it are forgotten.
@@ -39,7 +40,7 @@ public:
 private:
     static constexpr std::size_t most = 1'024;
 
-    void halve() noexcept;
+    void thin_out() noexcept;
 
     std::vector<record_position> all_;
 };
@@ -55,10 +56,18 @@ COTERIE_DETAIL_DECL persist_token record_positions::cover(std::uint64_t index) n
     return token;
 }
 
-[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::halve() noexcept {
-    for (std::size_t i = 0; i < most / 2; ++i)
-        all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
-    all_.erase(all_.begin() + most / 2, all_.end());
+// Each position gets an equal share of the tokens. A snapshot may be thousands of records old when it is verified, so
+// old positions must stay as exact as new ones.
+[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::thin_out() noexcept {
+    const auto shift = std::bit_width((all_.back().token - all_.front().token) / (most / 2));
+    std::size_t kept = 0;
+    for (const record_position next : all_) {
+        if (next.token >> shift == all_[kept].token >> shift)
+            all_[kept] = {next.token, std::max(all_[kept].last, next.last)};
+        else
+            all_[++kept] = next;
+    }
+    all_.erase(all_.begin() + static_cast<std::ptrdiff_t>(kept + 1), all_.end());
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS
