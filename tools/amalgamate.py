@@ -25,8 +25,9 @@ TOKEN = re.compile(
       | \d(?:'?\w)*
       | (?!R")(?!(?:u8|[uUL])R")[A-Za-z_]\w*""", re.VERBOSE | re.DOTALL)
 INCLUDE = re.compile(r"#include <(.+)>$")
-# Only separate compilation leaves these includes out. The single header has them always.
-DEFINITIONS_INCLUDE = re.compile(r"#if COTERIE_DETAIL_DEFINITIONS\n((?:#include .*\n)+)#endif\n")
+# Only separate compilation, or a standard library that needs no stand-in, leaves these includes out.
+# The single header has them always.
+OPTIONAL_INCLUDE = re.compile(r"#(?:if COTERIE_DETAIL_DEFINITIONS|ifndef __cpp_lib_\w+)\n((?:#include .*\n)+)#endif\n")
 CONDITION = re.compile(r"#\s*(if|endif)")
 
 ABOUT = """\
@@ -118,7 +119,7 @@ class Writer:
             return
         self.written.add(header)
         needed_by, lines, depth = self.wanted[header], [], 0
-        text = DEFINITIONS_INCLUDE.sub(r"\1", (headers.LIBRARY / header).read_text())
+        text = OPTIONAL_INCLUDE.sub(r"\1", (headers.LIBRARY / header).read_text())
         for line in without_comments(text).splitlines():
             condition, include = CONDITION.match(line), INCLUDE.match(line)
             if condition:

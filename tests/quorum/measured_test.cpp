@@ -14,6 +14,7 @@
 #include <coterie/core/error.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/delay.hpp>
+#include <coterie/quorum/detail/read_decimal.hpp>
 
 #include "support/catch.hpp"
 #include "support/seed.hpp"

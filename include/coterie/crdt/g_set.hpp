@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <concepts>
 #include <cstddef>
-#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -157,6 +156,7 @@ public:
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
         std::set_difference(added_.begin(), added_.end(), removed_.begin(), removed_.end(),
+                            // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too
                             std::back_inserter(all), detail::is_less_value<T>);
         return all;
     }

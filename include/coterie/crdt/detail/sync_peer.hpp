@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <optional>
 #include <vector>
 
@@ -75,8 +74,8 @@ struct sync_peer {
         // A question has nothing to keep.
         if (m.up_to <= m.since || early.size() == most) return;
         auto place = early.end();
-        while (place != early.begin() && std::prev(place)->since > m.since) --place;
-        if (place != early.begin() && std::prev(place)->up_to >= m.up_to) return;
+        while (place != early.begin() && (place - 1)->since > m.since) --place;
+        if (place != early.begin() && (place - 1)->up_to >= m.up_to) return;
         early.insert(place, {m.since, m.up_to, *m.delta});
     }
 };
