@@ -176,6 +176,15 @@ else()
     coterie_add_skipped(same_results.fused same_results "this processor lacks AVX2 or FMA")
 endif()
 
+# A program that is compiled for AVX2 writes UUIDs by other code.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64" AND COTERIE_CPU_CAN_FUSE)
+    add_executable(same_results_id_text id/text_x86_test.cpp)
+    target_link_libraries(same_results_id_text PRIVATE coterie_test_support coterie_warnings)
+    target_compile_options(same_results_id_text PRIVATE ${fused})
+    coterie_module_needs(same_results same_results_id_text)
+    coterie_add_test(same_results.id_text same_results same_results_id_text)
+endif()
+
 # Two shared objects with hidden symbols, and a program that uses both.
 add_executable(shared_objects platforms/shared_objects/shared_objects_test.cpp)
 target_link_libraries(shared_objects PRIVATE coterie_test_support coterie_warnings)

@@ -32,6 +32,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/detail/decimal.hpp>
 #include <coterie/id/detail/field_places.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
@@ -262,19 +263,24 @@ constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
         return detail::wrong_length(text.size(), max_text_size);
     }
     std::uint64_t value = 0;
-    bool overflow = false;
-    for (std::size_t i = 0; i < text.size(); ++i) {
+    std::size_t i = 0;
+    for (; i + 8 <= text.size(); i += 8) {
+        const auto group = detail::read_8_digits(&text[i]);
+        if (!group.has_value()) break;  // The next loop finds the position.
+        value = value * detail::ten_to_the_8 + *group;
+    }
+    for (; i < text.size(); ++i) {
         if (text[i] < '0' || text[i] > '9') {
             return unexpected(parse_error{parse_errc::invalid_character, i});
         }
-        const auto digit = static_cast<std::uint64_t>(text[i] - '0');
-        overflow = overflow || value > (~std::uint64_t{0} - digit) / 10;
-        value = value * 10 + digit;
+        value = value * 10 + static_cast<std::uint64_t>(text[i] - '0');
     }
     if (text.size() > 1 && text.front() == '0') {
         return unexpected(parse_error{parse_errc::not_canonical, 0});
     }
-    if (overflow) return unexpected(parse_error{parse_errc::out_of_range, 0});
+    constexpr std::string_view largest_word = "18446744073709551615";
+    if (text.size() == largest_word.size() && text > largest_word)
+        return unexpected(parse_error{parse_errc::out_of_range, 0});
     return from_value(value);
 }
 
@@ -328,15 +334,7 @@ constexpr std::array<std::byte, 8> snowflake<Layout>::bytes() const noexcept {
 
 template <snowflake_layout Layout>
 constexpr char* snowflake<Layout>::to_chars(std::span<char, max_text_size> out) const noexcept {
-    char digits[max_text_size] = {};
-    std::size_t size = 0;
-    std::uint64_t rest = value_;
-    do {
-        digits[size++] = static_cast<char>('0' + rest % 10);
-        rest /= 10;
-    } while (rest != 0);
-    for (std::size_t i = 0; i < size; ++i) out[i] = digits[size - 1 - i];
-    return out.data() + size;
+    return detail::write_decimal(value_, out.data());
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -11,7 +11,7 @@
 //          multiplication, VBMI: by vpmultishiftqb), look the characters up
 //   read   look the values up in tables of 16 (AVX2) or of 128 entries (VBMI), then join neighbours: two
 //          of 5 bits to 10, two of those to 20, to 40, to a word
-// A UUID is written in pieces of 16, 4 and 16 characters, and read in two overlapping pieces of 32. On other
+// A UUID is written in three pieces, and read in two overlapping pieces of 32. On other
 // processors and compilers everything is declined.
 //
 // Source: W. Mula and D. Lemire, "Faster Base64 Encoding and Decoding Using AVX2 Instructions", ACM
@@ -48,8 +48,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 /// The best level of this processor. Before the runtime library has looked at it: portable.
 [[nodiscard]] inline text_level best_text_level() noexcept {
+#ifndef __AVX2__
     // AVX2 comes first, so that a caller who needs no more than that tests one bit.
     if (!__builtin_cpu_supports("avx2")) return text_level::portable;
+#endif
     return __builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl")
                ? text_level::avx512_vbmi
                : text_level::avx2;
@@ -81,34 +83,24 @@ using u64x4 = vector<std::uint64_t, 32>::type;
 
 // Instructions that the vector types of the compilers have no operator for. They are spelled out, since
 // compilers rename and drop the builtins behind <immintrin.h>, which itself costs 40,000 lines.
+#define COTERIE_DETAIL_BINARY(target, name, operand, result)                    \
+    COTERIE_DETAIL_##target result name(operand a, operand b) noexcept {        \
+        result out;                                                             \
+        __asm__(#name " {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b)); \
+        return out;                                                             \
+    }
 
-/// Bytes of `table`, in each half of 16 by itself; where the top bit of the index is set, 0.
-COTERIE_DETAIL_AVX2 u8x32 vpshufb(u8x32 table, u8x32 index) noexcept {
-    u8x32 out;
-    __asm__("vpshufb {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(table), "x"(index));
-    return out;
-}
+/// Bytes of `a` by the indexes in `b`, in each half of 16 by itself; where the top bit of the index is set, 0.
+COTERIE_DETAIL_BINARY(AVX2, vpshufb, u8x32, u8x32)
 
 /// The upper halves of 16-bit products: a shift to the right by 16 - n for each factor 1 << n.
-COTERIE_DETAIL_AVX2 u16x16 vpmulhuw(u16x16 a, u16x16 b) noexcept {
-    u16x16 out;
-    __asm__("vpmulhuw {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b));
-    return out;
-}
+COTERIE_DETAIL_BINARY(AVX2, vpmulhuw, u16x16, u16x16)
 
 /// a[0] * b[0] + a[1] * b[1] for pairs of bytes.
-COTERIE_DETAIL_AVX2 u16x16 vpmaddubsw(u8x32 a, u8x32 b) noexcept {
-    u16x16 out;
-    __asm__("vpmaddubsw {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b));
-    return out;
-}
+COTERIE_DETAIL_BINARY(AVX2, vpmaddubsw, u8x32, u16x16)
 
 /// The same for pairs of 16 bits.
-COTERIE_DETAIL_AVX2 u64x4 vpmaddwd(u16x16 a, u16x16 b) noexcept {
-    u64x4 out;
-    __asm__("vpmaddwd {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b));
-    return out;
-}
+COTERIE_DETAIL_BINARY(AVX2, vpmaddwd, u16x16, u64x4)
 
 /// For each byte `yes` where the top bit of `condition` is set, else `no`.
 COTERIE_DETAIL_AVX2 u8x32 vpblendvb(u8x32 no, u8x32 yes, u8x32 condition) noexcept {
@@ -126,19 +118,11 @@ COTERIE_DETAIL_AVX2 std::uint32_t vpmovmskb(u8x32 a) noexcept {
     return out;
 }
 
-/// Bytes of `table` by the five low bits of each index.
-COTERIE_DETAIL_VBMI u8x32 vpermb(u8x32 table, u8x32 index) noexcept {
-    u8x32 out;
-    __asm__("vpermb {%1, %2, %0|%0, %2, %1}" : "=x"(out) : "x"(table), "x"(index));
-    return out;
-}
+/// Bytes of `b` by the five low bits of each index in `a`.
+COTERIE_DETAIL_BINARY(VBMI, vpermb, u8x32, u8x32)
 
-/// Each byte: the eight bits from `position` on of the 64 that it is among.
-COTERIE_DETAIL_VBMI u8x32 vpmultishiftqb(u8x32 words, u8x32 position) noexcept {
-    u8x32 out;
-    __asm__("vpmultishiftqb {%1, %2, %0|%0, %2, %1}" : "=x"(out) : "x"(words), "x"(position));
-    return out;
-}
+/// Each byte: the eight bits from its position in `a` on, of the 64 in `b` that it is among.
+COTERIE_DETAIL_BINARY(VBMI, vpmultishiftqb, u8x32, u8x32)
 
 /// Bytes of a table of 128 by the seven low bits of each index.
 COTERIE_DETAIL_VBMI u8x32 vpermi2b(const std::uint8_t* table, u8x32 index) noexcept {
@@ -252,9 +236,9 @@ inline constexpr auto crockford_0_to_31 =
 [[gnu::target(COTERIE_DETAIL_VBMI_TARGET)]] inline void write_ulid_vbmi(bits128 bits,
                                                                         char* out) noexcept {
     const auto words = reinterpret_cast<u8x32>(to_register(bits));
-    const u8x32 bytes = vpermb(words, read<u8x32>(ulid_word_bytes.data()));
-    const u8x32 values = vpmultishiftqb(bytes, read<u8x32>(ulid_position.data()));
-    write_halves(vpermb(read<u8x32>(crockford_0_to_31.data()), values), out, out + ulid_overlap);
+    const u8x32 bytes = vpermb(read<u8x32>(ulid_word_bytes.data()), words);
+    const u8x32 values = vpmultishiftqb(read<u8x32>(ulid_position.data()), bytes);
+    write_halves(vpermb(values, read<u8x32>(crockford_0_to_31.data())), out, out + ulid_overlap);
 }
 
 // Reading: 26 values of five bits, in the two overlapping halves, to 128 bits.
@@ -325,6 +309,37 @@ inline constexpr auto uuid_hyphens =
 inline constexpr auto hex_0_to_15 =
     make_table<std::uint8_t>([](std::size_t i) { return hex_alphabet[i % 16]; });
 
+#ifdef __AVX2__
+
+// Where the caller has AVX2, both words share one register. Its halves take the characters from `Low` and `High` on.
+template <std::size_t Low, std::size_t High>
+COTERIE_DETAIL_AVX2 u8x32 spread_uuid(u8x32 digits) noexcept {
+    static constexpr auto places = make_table<std::uint8_t>(
+        [](std::size_t i) { return (i < 16 ? uuid_spread<Low> : uuid_spread<High>)[i % 16]; });
+    static constexpr auto hyphens = make_table<std::uint8_t>(
+        [](std::size_t i) { return (i < 16 ? uuid_hyphens<Low> : uuid_hyphens<High>)[i % 16]; });
+    return vpshufb(digits, read<u8x32>(places.data())) | read<u8x32>(hyphens.data());
+}
+
+/// Sixteen bytes as 16-bit numbers.
+COTERIE_DETAIL_AVX2 u16x16 vpmovzxbw(u64x2 bytes) noexcept {
+    u16x16 out;
+    __asm__("vpmovzxbw {%1, %0|%0, %1}" : "=x"(out) : "x"(bytes));
+    return out;
+}
+
+COTERIE_DETAIL_AVX2 void write_uuid_inline(bits128 bits, char* out) noexcept {
+    const u16x16 bytes = vpmovzxbw(u64x2{bits.high, bits.low});
+    const auto values = reinterpret_cast<u8x32>((bytes | bytes << 4) & 0x0F0F);
+    const u8x32 digits = vpshufb(read<u8x32>(hex_0_to_15.data()), values);
+    // The halves of the first store meet where the two words do. The others add the first and the last two characters.
+    const u8x32 inner = spread_uuid<2, 18>(digits);
+    std::memcpy(out + 2, &inner, sizeof(inner));
+    write_halves(spread_uuid<0, uuid_last>(digits), out, out + uuid_last);
+}
+
+#else
+
 /// vpshufb for 16 bytes. It has no target attribute, because that would keep it out of line in a program for plain
 /// x86-64. It is volatile so that no compiler moves it before the check of the processor.
 [[gnu::always_inline]] inline u8x16 shuffle(u8x16 table, u8x16 index) noexcept {
@@ -364,6 +379,8 @@ template <std::size_t From, std::size_t Count>
     write_uuid_part<uuid_middle, uuid_last - uuid_middle>(both, out);
     write_uuid_part<uuid_last, 16>(low, out);
 }
+
+#endif
 
 // Reading: a register from 0 and one from 4 hold all characters, and the digits of the high word are in the
 // lower halves of both, those of the low word in the upper halves.
@@ -419,6 +436,7 @@ inline constexpr auto uuid_words =
 }
 
 #undef COTERIE_DETAIL_AVX2
+#undef COTERIE_DETAIL_BINARY
 #undef COTERIE_DETAIL_VBMI
 #undef COTERIE_DETAIL_VBMI_TARGET
 
