@@ -20,6 +20,7 @@
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/assigns_whole.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -47,8 +48,10 @@ public:
     /// The least upper bound: the better of the two.
     void merge(const Derived& other) {
         if (other <= static_cast<const Derived&>(*this)) return;
-        auto copy = other.best_;
-        best_ = std::move(copy);
+        if constexpr (assigns_whole<T>)
+            best_ = other.best_;
+        else
+            best_ = decltype(best_)(other.best_);
     }
 
     /// The smallest state that brings `other` up to date with this one: this, or nothing.

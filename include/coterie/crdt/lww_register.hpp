@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <optional>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
@@ -27,6 +28,7 @@
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/assigns_whole.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -73,8 +75,17 @@ public:
     /// Takes the later assignment of both states.
     void merge(const lww_register& other) {
         if (!is_before(other)) return;
-        auto copy = other.last_;
-        last_ = std::move(copy);
+        if constexpr (detail::assigns_whole<T> &&
+                      std::is_nothrow_copy_assignable_v<std::tuple<Timestamp, Replica>>) {
+            if (last_.has_value()) {
+                // The value is first, since only its assignment may throw.
+                std::get<2>(*last_) = std::get<2>(*other.last_);
+                std::get<1>(*last_) = std::get<1>(*other.last_);
+                std::get<0>(*last_) = std::get<0>(*other.last_);
+                return;
+            }
+        }
+        last_ = last_type(other.last_);
     }
 
     /// Returns the smallest state that brings `other` up to date with this one: this state, or an empty one.
