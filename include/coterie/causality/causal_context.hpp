@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/detail/dot_cloud.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
@@ -64,16 +65,14 @@ public:
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
         const auto& [seen, ranges] = read();
         if (d.counter <= seen.at(d.replica)) return d.counter != 0;
-        if (ranges.empty()) return false;
-        const auto after = first_after(d.replica, d.counter);
-        return after != ranges.begin() && holds(*(after - 1), d);
+        return !ranges.empty() && is_in_cloud(d.replica, d.counter, d.counter);
     }
 
     /// Adds an event. Requires: 1 <= counter <= max_counter.
     void insert(const dot<Replica>& d) { insert_range(range{d.replica, d.counter, d.counter}); }
 
     /// Adds events in a row. Requires: 1 <= first <= last <= max_counter.
-    void insert_range(const range& r);
+    void insert_range(const range& r) { add(r); }
 
     /// Adds events, in any order. Requires: as insert. Complexity: that of a sort and a merge.
     void insert_all(std::vector<dot<Replica>> events);
@@ -92,21 +91,33 @@ public:
     /// Returns the events of each replica up to its first gap.
     [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return read().seen; }
     /// Returns the events after gaps, ordered by replica, then by counter.
-    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud; }
+    ///
+    /// Complexity: from then on this object keeps them in one array, so an insertion is linear in the gaps.
+    /// for_each_range has no such effect.
+    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud.expose(); }
 
-    /// Returns the events of one replica after gaps.
+    /// Returns the events of one replica after gaps. Complexity: see cloud.
     [[nodiscard]] std::span<const range> cloud_of(const Replica& r) const {
-        if (cloud().empty()) return {};
-        return {first_after(r, 0), first_after(r, max_counter)};
+        const auto by_replica = [](const range& a, const range& b) {
+            return a.replica < b.replica;
+        };
+        const auto [first, end] =
+            std::equal_range(cloud().begin(), cloud().end(), range{r}, by_replica);
+        return {first, end};
     }
 
     /// Returns true if the set has exactly the first `last` events of a replica.
     [[nodiscard]] bool has_just(const Replica& r, std::uint64_t last) const {
-        return contiguous().at(r) == last && cloud_of(r).empty();
+        return contiguous().at(r) == last && read().cloud.last_of(r) == 0;
     }
 
     /// Returns true if the set is empty.
-    [[nodiscard]] bool empty() const noexcept { return contiguous().empty() && cloud().empty(); }
+    [[nodiscard]] bool empty() const noexcept { return range_count() == 0; }
+
+    /// Returns the number of ranges that for_each_range visits. Complexity: constant.
+    [[nodiscard]] std::size_t range_count() const noexcept {
+        return contiguous().size() + read().cloud.size();
+    }
 
     /// Calls `f(range)` for all events, in order and in ranges as long as possible.
     template <class F>
@@ -122,7 +133,7 @@ public:
     void forget(const Replica& r) {
         auto& [seen, ranges] = edit();
         seen.forget(r);
-        std::erase_if(ranges, [&r](const range& x) { return x.replica == r; });
+        ranges.take_run(r, max_counter);
     }
 
     friend std::partial_ordering operator<=>(const causal_context& a, const causal_context& b) {
@@ -131,7 +142,7 @@ public:
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
     friend bool operator==(const causal_context& a, const causal_context& b) {
-        return a.contiguous() == b.contiguous() && a.cloud() == b.cloud();
+        return a.contiguous() == b.contiguous() && a.read().cloud == b.read().cloud;
     }
 
 private:
@@ -140,7 +151,7 @@ private:
 
     struct parts {
         version_vector<Replica> seen;
-        std::vector<range> cloud;  // no two meet, and none continues `seen`
+        detail::dot_cloud<range> cloud;  // No range continues `seen`.
     };
 
     [[nodiscard]] const parts& read() const noexcept {
@@ -149,28 +160,20 @@ private:
     [[nodiscard]] parts& edit() { return shared_.has_value() ? edit_shared() : own_; }
     [[nodiscard, gnu::noinline]] parts& edit_shared() { return shared_.edit(); }
 
-    static bool holds(const range& x, const dot<Replica>& d) {
-        return x.replica == d.replica && x.first <= d.counter && d.counter <= x.last;
-    }
-
-    /// The first range of the cloud that begins after an event.
-    [[nodiscard]] auto first_after(const Replica& r, std::uint64_t counter) const {
-        return std::upper_bound(cloud().begin(), cloud().end(), counter,
-                                [&r](std::uint64_t c, const range& x) {
-                                    return r == x.replica ? c < x.first : r < x.replica;
-                                });
+    /// Returns whether one range of the cloud holds all these events.
+    [[nodiscard, gnu::noinline]] bool is_in_cloud(const Replica& r, std::uint64_t first,
+                                                  std::uint64_t last) const {
+        const auto found = read().cloud.from(r, last);
+        return found.is_of(r) && found->first <= first;
     }
 
     [[nodiscard]] std::uint64_t last_of(const Replica& r) const {
         const auto& [seen, ranges] = read();
-        if (ranges.empty()) return seen.at(r);
-        const auto after = first_after(r, max_counter);
-        if (after != ranges.begin() && (after - 1)->replica == r) return (after - 1)->last;
-        return seen.at(r);
+        return ranges.empty() ? seen.at(r) : std::max(seen.at(r), ranges.last_of(r));
     }
 
-    /// Adds events that go beyond the `seen` contiguous ones of their replica.
-    [[gnu::noinline]] void join_cloud(const range& r, std::uint64_t seen);
+    /// Returns: whether an event was new.
+    [[gnu::flatten]] bool add(const range& r);
 
     parts own_;
     coterie::detail::copy_on_write<parts> shared_;  // stands for own_, where it has a value
@@ -178,8 +181,23 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-/// Lets a map share its context with the values that `find` returns.
+/// Lets a store walk the cloud, and a map share its context with the values that `find` returns.
 struct detail::context_access {
+    template <class Replica>
+    static const auto& cloud(const causal_context<Replica>& context) {
+        return context.read().cloud;
+    }
+
+    /// Adds `other` if it is one event after a gap, as the context of most deltas is, and that is new. Returns: whether it did.
+    template <class Replica>
+    static bool add_if_one_new(causal_context<Replica>& context,
+                               const causal_context<Replica>& other) {
+        const auto& [seen, ranges] = other.read();
+        if (!seen.empty() || ranges.size() != 1) return false;
+        const dot_range<Replica>& only = *ranges.begin().at;
+        return only.first == only.last && context.add(only);
+    }
+
     /// Moves a large context to the heap. `share` cannot do that, because several threads may call it at once.
     template <class Replica>
     static void prepare_to_share(causal_context<Replica>& context) {
@@ -188,13 +206,15 @@ struct detail::context_access {
             move_to_heap(context);
     }
 
-    /// Returns an equal context, which shares the events of one that was prepared, until either changes.
+    /// Makes an empty context equal to another. It shares the events of one that was prepared, until either changes.
     template <class Replica>
-    [[nodiscard]] static causal_context<Replica> share(const causal_context<Replica>& context) {
-        if (!context.shared_.has_value()) return context;
-        causal_context<Replica> same;
-        same.shared_ = context.shared_.share();
-        return same;
+    static void share(const causal_context<Replica>& context, causal_context<Replica>& same) {
+        if (context.shared_.has_value()) {
+            same.shared_ = context.shared_.share();
+        } else {
+            same.own_.seen = context.own_.seen;
+            if (!context.own_.cloud.empty()) same.own_.cloud = context.own_.cloud;
+        }
     }
 
 private:
@@ -205,44 +225,17 @@ private:
 };
 
 template <replica_name Replica>
-void causal_context<Replica>::insert_range(const range& r) {
+bool causal_context<Replica>::add(const range& r) {
     COTERIE_ASSERT(r.first >= 1 && r.first <= r.last && r.last <= max_counter);
     parts& events = edit();
     const std::uint64_t seen = events.seen.at(r.replica);
-    if (r.last <= seen) return;
-    if (!events.cloud.empty()) return join_cloud(r, seen);
-    if (r.first <= seen + 1) return events.seen.raise(r.replica, r.last);
-    events.cloud.reserve(2);  // Most deltas name one event, and the one that it replaces.
-    events.cloud.push_back(r);
-}
-
-template <replica_name Replica>
-void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
-    parts& events = edit();
-    range grown{r.replica, std::max(r.first, seen + 1), r.last};
-
-    // Ranges that overlap it or lie next to it become part of it.
-    auto begin = first_after(grown.replica, grown.first);
-    if (begin != events.cloud.begin() && (begin - 1)->replica == grown.replica &&
-        (begin - 1)->last + 1 >= grown.first) {
-        --begin;
-        grown.first = begin->first;
-    }
-    auto end = begin;
-    while (end != events.cloud.end() && end->replica == grown.replica &&
-           end->first <= grown.last + 1) {
-        grown.last = std::max(grown.last, end->last);
-        ++end;
-    }
-    if (grown.first == seen + 1) {
-        events.seen.raise(grown.replica, grown.last);
-        events.cloud.erase(begin, end);
-    } else if (begin == end) {
-        events.cloud.insert(begin, grown);
-    } else {
-        const auto at = events.cloud.erase(begin + 1, end) - 1;
-        *at = grown;
-    }
+    if (r.last <= seen) return false;
+    if (r.first > seen + 1) return events.cloud.insert(r);
+    // A new replica is copied, which may throw. So it is added before the cloud loses anything.
+    events.seen.raise(r.replica, r.last);
+    if (!events.cloud.empty())
+        events.seen.raise(r.replica, events.cloud.take_run(r.replica, r.last));
+    return true;
 }
 
 template <replica_name Replica>
@@ -252,11 +245,11 @@ void causal_context<Replica>::for_each_range(F&& f) const {
     auto beyond = events.cloud.begin();
     for (std::size_t i = 0; i < events.seen.size(); ++i) {
         const Replica& r = events.seen.replicas()[i];
-        while (beyond != events.cloud.end() && beyond->replica < r) f(*beyond++);
+        for (; beyond.is_valid() && beyond->replica < r; beyond.next()) f(*beyond.at);
         f(range{r, 1, events.seen.counters()[i]});
     }
     // Those of a replica come after its contiguous ones, since they sort before the next replica's.
-    while (beyond != events.cloud.end()) f(*beyond++);
+    for (; beyond.is_valid(); beyond.next()) f(*beyond.at);
 }
 
 template <replica_name Replica>
@@ -285,20 +278,24 @@ void causal_context<Replica>::insert_all(std::vector<dot<Replica>> events) {
 template <replica_name Replica>
 void causal_context<Replica>::merge(const causal_context& other) {
     parts& events = edit();
-    if (events.cloud.empty() && other.cloud().empty()) return events.seen.merge(other.contiguous());
-    if (other.contiguous().size() + other.cloud().size() <= 8) {  // each may move those after it
-        other.for_each_range([this](const range& r) { insert_range(r); });
-        return;
-    }
-    events.seen.merge(other.contiguous());
+    const parts& theirs = other.read();
+    if (events.cloud.empty() && theirs.cloud.empty()) return events.seen.merge(theirs.seen);
+    if (&theirs == &events) return;
+    // An insertion may move all replicas after it, and in one array also all ranges.
+    constexpr std::size_t few = 8;
+    if ((events.cloud.is_exposed() ? other.range_count() : theirs.seen.size()) <= few)
+        return other.for_each_range([this](const range& r) { insert_range(r); });
+    events.seen.merge(theirs.seen);
     // Each range once more, since the vector may have caught up with it.
-    std::vector<range> ranges(events.cloud.size() + other.cloud().size());
-    std::merge(events.cloud.begin(), events.cloud.end(), other.cloud().begin(), other.cloud().end(),
-               ranges.begin(), [](const range& a, const range& b) {
-                   return a.replica == b.replica ? a.first < b.first : a.replica < b.replica;
-               });
-    events.cloud.clear();
-    for (const range& r : ranges) insert_range(r);
+    const auto before = std::exchange(events.cloud, {});
+    auto own = before.begin();
+    for (auto added = theirs.cloud.begin(); added.is_valid(); added.next()) {
+        const dot<Replica> start{added->replica, added->first};
+        for (; own.is_valid() && dot<Replica>{own->replica, own->first} < start; own.next())
+            insert_range(*own.at);
+        insert_range(*added.at);
+    }
+    for (; own.is_valid(); own.next()) insert_range(*own.at);
 }
 
 template <replica_name Replica>
@@ -308,9 +305,7 @@ bool causal_context<Replica>::includes(const causal_context& other) const {
     other.for_each_range([&](const range& r) {
         if (!all || r.last <= events.seen.at(r.replica)) return;
         // One range of the cloud must hold it: if it began within the vector, that would end at a gap.
-        const auto after = first_after(r.replica, r.first);
-        all = after != events.cloud.begin() && (after - 1)->replica == r.replica &&
-              r.last <= (after - 1)->last;
+        all = is_in_cloud(r.replica, r.first, r.last);
     });
     return all;
 }
@@ -320,11 +315,8 @@ causal_context<Replica> causal_context<Replica>::without(const causal_context& o
     causal_context rest;
     for_each_range([&](const range& r) {
         std::uint64_t next = std::max(r.first, other.contiguous().at(r.replica) + 1);
-        auto at = other.first_after(r.replica, next);
-        if (at != other.cloud().begin()) --at;
-        for (; next <= r.last && at != other.cloud().end() && !(r.replica < at->replica); ++at) {
-            if (at->replica < r.replica || at->last < next) continue;
-            if (at->first > r.last) break;
+        auto at = other.read().cloud.from(r.replica, next);
+        for (; at.is_of(r.replica) && at->first <= r.last; at.next()) {
             if (next < at->first) rest.insert_range(range{r.replica, next, at->first - 1});
             next = at->last + 1;
         }
@@ -344,9 +336,10 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
 
     static void encode(writer& w, const context& c) {
         encode_to(w, c.contiguous());
-        w.varint(c.cloud().size());
+        w.varint(c.read().cloud.size());
         const range* before = nullptr;
-        for (const range& r : c.cloud()) {
+        for (auto ranges = c.read().cloud.begin(); ranges.is_valid(); ranges.next()) {
+            const range& r = *ranges.at;
             const bool goes_on = before != nullptr && before->replica == r.replica;
             encode_to(w, r.replica);
             w.varint(r.first - (goes_on ? before->last : c.contiguous().at(r.replica)));
@@ -359,17 +352,25 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     /// vector; limit_exceeded where a counter is above max_counter.
     static expected<context, decode_error> decode(reader& r) {
         expected<context, decode_error> result;
-        auto& c = result->own_;
+        decode_into(r, *result);
+        if (!r.ok()) result = unexpected(r.error());
+        return result;
+    }
+    /// Decodes into an existing context. After an error of the reader, discard it.
+    static void decode_into(reader& r, context& into) {
+        auto& c = into.edit();
         c.seen = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
-        c.cloud.reserve(r.reservable(size, sizeof(range)));
+        if (size == 0 && c.cloud.empty()) return;
+        std::vector<range> cloud;
+        cloud.reserve(r.reservable(size, sizeof(range)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
-            const bool goes_on = !c.cloud.empty() && c.cloud.back().replica == replica;
-            if (r.ok() && !c.cloud.empty() && replica < c.cloud.back().replica) {
+            const bool goes_on = !cloud.empty() && cloud.back().replica == replica;
+            if (r.ok() && !cloud.empty() && replica < cloud.back().replica) {
                 r.fail(decode_errc::invalid_value);
             }
-            const std::uint64_t before = goes_on ? c.cloud.back().last : c.seen.at(replica);
+            const std::uint64_t before = goes_on ? cloud.back().last : c.seen.at(replica);
             const std::uint64_t distance = r.varint();
             if (r.ok() && distance < 2) r.fail(decode_errc::invalid_value);
             if (r.ok() && distance > causality::max_counter - before)
@@ -378,9 +379,8 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
             if (!r.ok()) break;
             if (more > causality::max_counter - before - distance)
                 r.fail(decode_errc::limit_exceeded);
-            c.cloud.push_back({std::move(replica), before + distance, before + distance + more});
+            cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
-        if (!r.ok()) result = unexpected(r.error());
-        return result;
+        c.cloud = decltype(c.cloud)(std::move(cloud));
     }
 };

@@ -33,7 +33,7 @@ struct dot {
         coterie::detail::append_decimal(out, counter);
     }
 
-    friend auto operator<=>(const dot&, const dot&) = default;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] friend auto operator<=>(const dot&, const dot&) = default;
     friend bool operator==(const dot&, const dot&) = default;
 };
 

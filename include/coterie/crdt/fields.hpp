@@ -15,8 +15,6 @@
 // A field can be added at the end of the line. Old bytes still open, and old programs read the struct until the new
 // field is first updated. See core/fields.hpp for the encoding.
 
-#include <utility>
-
 #include <coterie/core/fields.hpp>                 // IWYU pragma: export
 #include <coterie/crdt/detail/struct_lattice.hpp>  // IWYU pragma: export
 #include <coterie/crdt/wire_type.hpp>              // IWYU pragma: export

@@ -21,6 +21,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/expected.hpp>

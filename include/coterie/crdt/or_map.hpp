@@ -45,6 +45,7 @@
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/keyed_stores.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
@@ -166,8 +167,8 @@ public:
         Value empty;
         if constexpr (detail::causal<Value>) {
             // With the context, a change of this value takes new events, and a merge honours the removes.
-            detail::causal_access::state(empty).context =
-                causality::detail::context_access::share(this->state_.context);
+            auto& context = detail::causal_access::state(empty).context;
+            causality::detail::context_access::share(this->state_.context, context);
         }
         return empty;
     }
@@ -241,7 +242,7 @@ private:
             state.store() = store;
         }
         if (with_whole_context) {
-            state.context = causality::detail::context_access::share(this->state_.context);
+            causality::detail::context_access::share(this->state_.context, state.context);
         } else {
             state.context = this->dots_of(store);
         }

@@ -27,6 +27,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_table.hpp>
+#include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/wire_type.hpp>
 

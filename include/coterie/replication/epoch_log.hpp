@@ -19,9 +19,9 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/count_leading.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/detail/count_leading.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -142,12 +142,12 @@ private:
     // The number of epochs that begin up to an entry.
     [[nodiscard]] std::size_t starts_until(std::uint64_t index) const noexcept {
         if (!starts_.empty() && starts_.back().index <= index) return starts_.size();
-        return crdt::detail::count_leading(
+        return coterie::detail::count_leading(
             starts_, [index](const epoch_start& s) { return s.index <= index; });
     }
     // The number of epochs that are no later than this one.
     [[nodiscard]] std::size_t epochs_until(std::uint64_t epoch) const noexcept {
-        return crdt::detail::count_leading(
+        return coterie::detail::count_leading(
             starts_, [epoch](const epoch_start& s) { return s.epoch <= epoch; });
     }
     // Where an entry begins in the bytes, also the one after the last.

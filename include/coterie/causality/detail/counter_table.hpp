@@ -124,15 +124,13 @@ public:
     /// Calls `f(replica, a's counter, b's counter)` for the replicas of either, in order, while it says so.
     template <class F>
     friend void for_each_pair(const counter_table& a, const counter_table& b, F&& f) {
-        std::size_t i = 0, j = 0;
-        while (i < a.size() || j < b.size()) {
-            const bool mine = j == b.size() || (i < a.size() && !(b.replicas_[j] < a.replicas_[i]));
-            const bool theirs =
-                i == a.size() || (j < b.size() && !(a.replicas_[i] < b.replicas_[j]));
+        const std::size_t n = a.size(), m = b.size();
+        for (std::size_t i = 0, j = 0; i < n || j < m;) {
+            const bool is_same = i < n && j < m && a.replicas_[i] == b.replicas_[j];
+            const bool mine = is_same || j == m || (i < n && a.replicas_[i] < b.replicas_[j]);
+            const bool theirs = is_same || !mine;
             const Replica& r = mine ? a.replicas_[i] : b.replicas_[j];
-            if (!f(r, mine ? a.counters_[i] : 0, theirs ? b.counters_[j] : 0)) return;
-            i += mine ? 1 : 0;
-            j += theirs ? 1 : 0;
+            if (!f(r, mine ? a.counters_[i++] : 0, theirs ? b.counters_[j++] : 0)) return;
         }
     }
 

@@ -10,7 +10,24 @@
 
 #include <coterie/core/detail/platform.hpp>
 
+#if __has_include(<sys/single_threaded.h>)
+#include <sys/single_threaded.h>
+#endif
+
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+/// Adds to a count, and returns the sum. As in std::shared_ptr, a process with one thread spares the atomic instruction.
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::ptrdiff_t add_owners(
+    std::atomic<std::ptrdiff_t>& owners, std::ptrdiff_t change) noexcept {
+#if __has_include(<sys/single_threaded.h>)
+    if (::__libc_single_threaded != 0) {
+        const std::ptrdiff_t sum = owners.load(std::memory_order_relaxed) + change;
+        owners.store(sum, std::memory_order_relaxed);
+        return sum;
+    }
+#endif
+    return owners.fetch_add(change, std::memory_order_acq_rel) + change;
+}
 
 /// A value, or none. A regular type.
 ///
@@ -40,7 +57,7 @@ public:
 
     /// Returns another owner of the value. Requires: has_value().
     [[nodiscard]] copy_on_write share() const noexcept {
-        node_->owners.fetch_add(1, std::memory_order_relaxed);
+        add_owners(node_->owners, 1);
         copy_on_write other;
         other.node_ = node_;
         return other;
@@ -69,14 +86,16 @@ public:
 private:
     struct node {
         T value;
-        std::atomic<std::size_t> owners = 1;
+        std::atomic<std::ptrdiff_t> owners = 1;
     };
 
     static void release(node* n) noexcept {
-        if (n != nullptr && n->owners.fetch_sub(1, std::memory_order_acq_rel) == 1) destroy(n);
+        if (n != nullptr) leave(n);
     }
     // Where it is inlined, g++ 12 warns of a use after free by the next owner.
-    [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
+    [[gnu::noinline]] static void leave(node* n) noexcept {
+        if (add_owners(n->owners, -1) == 0) delete n;
+    }
 
     node* node_ = nullptr;
 };

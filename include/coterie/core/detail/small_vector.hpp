@@ -4,6 +4,7 @@
 // A vector that keeps its first elements inside itself. Most deltas have one element, and an allocation would cost
 // more than all other work on them. For the library's own headers.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -93,29 +94,33 @@ public:
     void push_back(T&& x) { emplace_back(std::move(x)); }
 
     // Where it is inlined, g++ 12 warns of an index below zero on a path that cannot be taken.
-    [[gnu::noinline]] void insert(const T* before, T x) {
+    [[gnu::noinline, gnu::flatten]] void insert(const T* before, T x) {
         const auto at = static_cast<std::size_t>(before - data_);
         if (at == size_) return push_back(std::move(x));
         emplace_back(T(std::move(back())));
-        for (std::size_t i = size_ - 2; i > at; --i) data_[i] = std::move(data_[i - 1]);
-        data_[at] = std::move(x);
+        T* const gap = data_ + at;
+        T* to = end() - 2;
+        if constexpr (std::is_trivially_copyable_v<T> || !std::is_nothrow_move_constructible_v<T>) {
+            std::move_backward(gap, to, to + 1);
+            *gap = std::move(x);
+        } else {
+            // A construction need not look at its target. For a string it is much faster than an assignment.
+            for (to->~T(); to != gap; (--to)->~T())
+                ::new (static_cast<void*>(to)) T(std::move(to[-1]));
+            ::new (static_cast<void*>(gap)) T(std::move(x));
+        }
     }
 
     void erase(const T* first, const T* last) {
         if (first == last) return;
-        T* to = data_ + (first - data_);
-        for (T* from = data_ + (last - data_); from != end(); ++from) *to++ = std::move(*from);
+        const T* const to = std::move(data_ + (last - data_), end(), data_ + (first - data_));
         truncate(static_cast<std::uint32_t>(to - data_));
     }
     void erase(const T* at) { erase(at, at + 1); }
     void clear() noexcept { truncate(0); }
 
     friend bool operator==(const small_vector& a, const small_vector& b) {
-        if (a.size_ != b.size_) return false;
-        for (std::size_t i = 0; i < a.size_; ++i) {
-            if (!(a[i] == b[i])) return false;
-        }
-        return true;
+        return a.size_ == b.size_ && std::equal(a.begin(), a.end(), b.begin());
     }
 
 private:

@@ -3,7 +3,7 @@
 
 // Catches the exceptions of users' code, in headers that also build without exceptions.
 
-#include <exception>
+#include <exception>  // IWYU pragma: keep
 #include <string>
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep

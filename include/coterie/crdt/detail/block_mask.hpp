@@ -80,7 +80,8 @@ public:
         return n + popcount(words_[slot / 64] & below);
     }
     /// Whether the set has a slot from `slot` on.
-    [[nodiscard]] constexpr bool any_from(std::size_t slot) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] constexpr bool any_from(
+        std::size_t slot) const noexcept {
         std::uint64_t all = 0;
 #pragma GCC unroll 8
         for (std::size_t w = word_count - 1; w > 0; --w) {
@@ -89,11 +90,6 @@ public:
         }
         all |= words_[slot / 64] >> slot % 64;
         return all != 0;
-    }
-    /// Removes the slots before `slot`.
-    constexpr void reset_before(std::size_t slot) noexcept {
-        for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
-        words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
     }
     /// The last slot in the set. Requires: any().
     [[nodiscard]] constexpr std::size_t last() const noexcept {

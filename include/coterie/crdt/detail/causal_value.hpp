@@ -378,7 +378,7 @@ template <causal Value, class... How>
 expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
     expected<Value, decode_error> value;
     auto& state = causal_access::state(*value);
-    state.context = r.value<typename Value::context_type>();
+    codec<typename Value::context_type>::decode_into(r, state.context);
     if constexpr (requires { state.store().decode_here(r, state.context); }) {
         if (r.ok()) state.store().decode_here(r, state.context);
     } else if (r.ok()) {

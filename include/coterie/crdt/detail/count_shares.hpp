@@ -59,7 +59,7 @@ struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
     /// What was counted under 6e15778 or by a replicator's lineage: one counter that is not empty, or none. An optional
     /// would make every share much larger.
-    copy_on_write<Value> carried;
+    coterie::detail::copy_on_write<Value> carried;
 
     /// Sets the carried counter. Requires: there is none.
     void carry(Value counter) {

@@ -79,7 +79,9 @@ private:
 
     /// Returns the index of the first entry with at least this number.
     [[nodiscard]] std::size_t index_of(std::uint64_t number) const noexcept {
-        const auto found = std::ranges::lower_bound(entries_, number, {}, &entry::number);
+        const auto found =
+            std::partition_point(entries_.begin(), entries_.end(),
+                                 [number](const entry& e) { return e.number < number; });
         return std::max(forgotten_, static_cast<std::size_t>(found - entries_.begin()));
     }
 

@@ -11,7 +11,6 @@
 // come and go. One value needs no allocation. Look-up by value is a scan: see dot_table.hpp. For the library's own
 // headers.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -22,8 +21,10 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/content_count.hpp>
+#include <coterie/core/detail/count_leading.hpp>
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/same_value.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
 #include <coterie/crdt/detail/dot_block.hpp>
@@ -137,7 +138,7 @@ public:
     template <class F>
     void append(const Replica& r, std::uint64_t number, const block_mask& alive, F&& next) {
         order_.push_back(static_cast<std::uint32_t>(blocks_.size()));
-        reserve_block();
+        reserve_blocks(blocks_.size() + 1);
         rows_ += blocks_.emplace_back(r, number).dots.fill(alive, next);
     }
 
@@ -194,11 +195,14 @@ public:
     std::size_t add_since(const causal_context<Replica>& mine, const dot_columns& other) {
         const std::size_t before = rows_;
         block_array fresh;
+        const std::uint32_t* own = order_.begin();
         other.for_each_block_since(mine, [&](std::uint32_t theirs, const block_mask& unseen) {
             const block& from = other.blocks_[theirs];
-            if (const std::uint32_t* const own = find_block(from.replica, from.number)) {
+            own = seek(own, from.replica, from.number);
+            if (is_at(own, from)) {
                 dot_block<T>& dots = blocks_[*own].dots;
-                const row_counter counted(dots, rows_);
+                rows_ -= dots.values().size();
+                const coterie::detail::scope_exit count([&] { rows_ += dots.values().size(); });
                 dots.add(unseen & ~dots.alive(), from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
@@ -224,10 +228,10 @@ public:
     /// Calls `f(column)` for each replica that has rows, in order.
     template <class F>
     void for_each_column(F&& f) const {
-        for (column rest = all(); !rest.empty();) {
-            const column first = leading(rest, blocks_[rest.front()].replica);
-            rest = rest.subspan(first.size());
-            f(first);
+        for (const std::uint32_t* first = order_.begin(); first != order_.end();) {
+            const std::uint32_t* const end =
+                seek(first, blocks_[*first].replica, ~std::uint64_t{0});
+            f(column(std::exchange(first, end), end));
         }
     }
     [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
@@ -330,17 +334,6 @@ private:
     /// So many blocks are scanned, and not searched.
     static constexpr std::size_t few_blocks = 4;
 
-    /// Counts the values that a block gains, also where a copy throws.
-    struct row_counter {
-        row_counter(const dot_block<T>& d, coterie::detail::content_count& r) noexcept
-            : dots(d), rows(r -= d.values().size()) {}
-        row_counter(const row_counter&) = delete;
-        row_counter& operator=(const row_counter&) = delete;
-        ~row_counter() { rows += dots.values().size(); }
-        const dot_block<T>& dots;
-        coterie::detail::content_count& rows;
-    };
-
     static constexpr row row_at(std::uint32_t ordinal, std::size_t slot) noexcept {
         return ordinal * block_dots + slot;
     }
@@ -374,14 +367,13 @@ private:
         return false;
     }
 
-    [[nodiscard]] column all() const noexcept { return {order_.data(), order_.size()}; }
-
     /// The first place in the order whose block is not before this one.
     [[nodiscard, gnu::noinline]] const std::uint32_t* place_of(const Replica& r,
                                                                std::uint64_t number) const {
-        return std::partition_point(order_.begin(), order_.end(), [&](std::uint32_t ordinal) {
-            return is_before(blocks_[ordinal], r, number);
-        });
+        return order_.begin() +
+               coterie::detail::count_leading_branchless(order_, [&](std::uint32_t ordinal) {
+                   return is_before(blocks_[ordinal], r, number);
+               });
     }
     /// The ordinal of a block, or null.
     [[nodiscard]] const std::uint32_t* find_block(const Replica& r, std::uint64_t number) const {
@@ -395,39 +387,36 @@ private:
         return at != order_.end() && is_block(blocks_[*at], r, number) ? at : nullptr;
     }
 
-    /// The blocks at the beginning of a part of the order that belong to a replica.
-    [[nodiscard]] column leading(column blocks, const Replica& r) const {
-        return {blocks.begin(),
-                std::partition_point(blocks.begin(), blocks.end(), [&](std::uint32_t ordinal) {
-                    return blocks_[ordinal].replica == r;
-                })};
+    /// As place_of, in a walk that has come to `from`. The place is usually that one or the next.
+    [[nodiscard, gnu::flatten]] const std::uint32_t* seek(const std::uint32_t* from,
+                                                          const Replica& r,
+                                                          std::uint64_t number) const {
+        for (std::size_t i = 0; i < few_blocks; ++i, ++from)
+            if (from == order_.end() || !is_before(blocks_[*from], r, number)) return from;
+        return place_of(r, number);
     }
-    [[nodiscard]] column column_of(const Replica& r) const {
-        return leading({place_of(r, 0), order_.end()}, r);
-    }
-    /// The rest of a column, from the block `number` on.
-    [[nodiscard]] column from(column c, std::uint64_t number) const {
-        if (c.empty() || blocks_[c.front()].number >= number) return c;
-        return {std::partition_point(
-                    c.begin() + 1, c.end(),
-                    [&](std::uint32_t ordinal) { return blocks_[ordinal].number < number; }),
-                c.end()};
+    /// Returns whether a place in the order has the same block as `b`.
+    [[nodiscard]] bool is_at(const std::uint32_t* at, const block& b) const {
+        return at != order_.end() && is_block(blocks_[*at], b.replica, b.number);
     }
 
     /// Calls `f(ordinal, slots)` for the blocks with rows that a context has not seen.
     template <class F>
     void for_each_block_since(const causal_context<Replica>& context, F&& f) const {
-        for (column rest = all(); !rest.empty();) {
-            const block& b = blocks_[rest.front()];
-            const seen_of<Replica> seen(context, b.replica);
+        replica_walk<Replica> replicas{context};
+        for (const std::uint32_t* at = order_.begin(); at != order_.end();) {
+            const block& b = blocks_[*at];
+            const seen_of<Replica> seen = replicas.seek(b.replica);
             if (b.number < seen.first_gap()) {
-                rest = {place_of(b.replica, seen.first_gap()), order_.end()};
+                at = place_of(b.replica, seen.first_gap());
                 continue;
             }
-            block_mask unseen = b.dots.alive();
-            seen.remove_from(b.number, unseen);
-            if (unseen.any()) f(rest.front(), unseen);
-            rest = rest.subspan(1);
+            if (seen.may_lack(b.number, b.dots.alive())) {
+                const block_mask unseen =
+                    seen.is_nothing() ? b.dots.alive() : b.dots.alive() & ~seen.block(b.number);
+                if (unseen.any()) f(*at, unseen);
+            }
+            ++at;
         }
     }
 
@@ -435,63 +424,31 @@ private:
     template <class F>
     void for_each_lost_block(const dot_columns& other, const causal_context<Replica>& theirs,
                              F&& f) const {
-        if (order_.size() <= few_blocks) {
-            for (const std::uint32_t ordinal : order_) {
-                const block& b = blocks_[ordinal];
-                const std::uint32_t* const beside = other.find_block(b.replica, b.number);
-                const block* const kept = beside == nullptr ? nullptr : &other.blocks_[*beside];
-                if (kept != nullptr && kept->dots.alive() == b.dots.alive()) continue;
-                const seen_of<Replica> seen(theirs, b.replica);
-                if (!seen.is_nothing()) report_lost(ordinal, kept, seen, f);
+        replica_walk<Replica> replicas{theirs};
+        const std::uint32_t* own = order_.begin();
+        const std::uint32_t* beside = other.order_.begin();
+        const auto visit_until = [&](const std::uint32_t* end) {
+            for (; own != end; ++own) {
+                const block& b = blocks_[*own];
+                if (!other.is_at(beside, b)) beside = other.seek(beside, b.replica, b.number);
+                const block* const kept =
+                    other.is_at(beside, b) ? &other.blocks_[*beside++] : nullptr;
+                if (kept == nullptr || kept->dots.alive() != b.dots.alive())
+                    report_lost(*own, kept, replicas.seek(b.replica), f);
             }
-            return;
-        }
-        const auto visit = [&](column own) { for_each_lost_in(own, other, theirs, f); };
+        };
         // Either may be much more than the other: the ranges of the context, or the blocks.
-        if (theirs.contiguous().size() + theirs.cloud().size() >= order_.size() / 4)
-            return for_each_column(visit);
-        std::optional<Replica> before;
+        if (theirs.range_count() >= order_.size() / 4) return visit_until(order_.end());
         theirs.for_each_range([&](const dot_range<Replica>& range) {
-            if (before == range.replica) return;
-            before = range.replica;
-            if (const column own = column_of(range.replica); !own.empty()) visit(own);
+            own = seek(own, range.replica, block_number(range.first));
+            visit_until(seek(own, range.replica, block_number(range.last) + 1));
         });
-    }
-    template <class F>
-    void for_each_lost_in(column own, const dot_columns& other,
-                          const causal_context<Replica>& theirs, F& f) const {
-        const Replica& r = blocks_[own.front()].replica;
-        const seen_of<Replica> seen(theirs, r);
-        if (seen.is_nothing()) return;
-        for (column beside = other.column_of(r);;) {
-            // The way of almost all blocks of states that are almost equal.
-            std::size_t same = 0;
-            for (const std::size_t most = std::min(own.size(), beside.size()); same < most;
-                 ++same) {
-                const block &a = blocks_[own[same]], &b = other.blocks_[beside[same]];
-                if (a.number != b.number || !(a.dots.alive() == b.dots.alive())) break;
-            }
-            own = own.subspan(same);
-            if (own.empty()) return;
-            const block& b = blocks_[own.front()];
-            const std::uint64_t next = seen.next_block(b.number);
-            if (next == seen.no_block) return;
-            beside = other.from(beside.subspan(same), next);
-            if (next != b.number) {
-                own = from(own, next);
-                continue;
-            }
-            const bool is_beside =
-                !beside.empty() && other.blocks_[beside.front()].number == b.number;
-            report_lost(own.front(), is_beside ? &other.blocks_[beside.front()] : nullptr, seen, f);
-            own = own.subspan(1);
-            beside = beside.subspan(is_beside ? 1 : 0);
-        }
     }
     /// `kept` is the same block of the other side, or null.
     template <class F>
     void report_lost(std::uint32_t ordinal, const block* kept, const seen_of<Replica>& seen,
                      F& f) const {
+        if (seen.is_nothing()) return;
         const block& b = blocks_[ordinal];
         block_mask lost = kept == nullptr ? b.dots.alive() : b.dots.alive() & ~kept->dots.alive();
         if (!lost.any()) return;
@@ -500,15 +457,14 @@ private:
     }
 
     /// The array grows by an eighth. Blocks are most of the memory of a small or a sparse set.
-    void reserve_block() {
-        const std::size_t size = blocks_.size();
-        if (size == blocks_.capacity()) blocks_.reserve(size + 1 + size / 8);
+    void reserve_blocks(std::size_t count) {
+        if (count > blocks_.capacity()) blocks_.reserve(count + blocks_.size() / 8);
     }
     /// Stores a block that is not in the order yet. Returns: its ordinal.
     std::uint32_t acquire(block&& b) {
         rows_ += b.dots.values().size();
         if (free_ == 0) {
-            reserve_block();
+            reserve_blocks(blocks_.size() + 1);
             blocks_.push_back(std::move(b));
             return static_cast<std::uint32_t>(blocks_.size() - 1);
         }
@@ -535,6 +491,7 @@ private:
             for (block& b : fresh) link(std::move(b));
             return;
         }
+        reserve_blocks(order_.size() + fresh.size());
         decltype(order_) order;
         order.reserve(order_.size() + fresh.size());
         const std::uint32_t* own = order_.begin();

@@ -27,7 +27,7 @@
 #include <coterie/causality/causal_context.hpp>  // IWYU pragma: export
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/core/detail/copy_on_write.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
@@ -63,23 +63,18 @@ template <replica_name Replica>
 class known_events {
 public:
     /// Finds them. Returns: false if `theirs` has more than a few events.
-    [[nodiscard]] bool find(const causal_context<Replica>& mine,
-                            const causal_context<Replica>& theirs) {
+    [[nodiscard, gnu::flatten]] bool find(const causal_context<Replica>& mine,
+                                          const causal_context<Replica>& theirs) {
+        if (theirs.range_count() > most) return false;
         std::uint64_t count = 0;
-        for (const std::uint64_t n : theirs.contiguous().counters()) {
-            count += n;
-            if (count > most) return false;
-        }
-        for (const dot_range<Replica>& r : theirs.cloud()) {
-            count += r.last - r.first + 1;
-            if (count > most) return false;
-        }
         theirs.for_each_range([&](const dot_range<Replica>& r) {
+            if (count <= most) count += r.last - r.first + 1;
+            if (count > most) return;
             for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
                 if (mine.contains(d)) dots_.push_back(d);
             }
         });
-        return true;
+        return count <= most;
     }
 
     [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
@@ -113,7 +108,7 @@ concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
 template <class Rows, class From, replica_name Replica>
 void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& events,
                   std::vector<dot<Replica>>& dots) {
-    if (events.contiguous().size() + events.cloud().size() > rows.size()) {
+    if (events.range_count() > rows.size()) {
         for (const auto& x : rows) {
             if (events.contains(x.at)) dots.push_back(x.at);
         }
@@ -448,10 +443,19 @@ public:
     /// Where a copy throws, nothing is added, and some of what `other` has removed may be gone.
     void merge(const Store& other, const context_type& theirs) {
         (void)store();  // The copy of a shared store may throw, and there is nothing to undo then.
-        half_merged work{*this, theirs};
-        join(other, theirs);
-        work.is_complete = true;
-        context.merge(theirs);
+        // Adding the event first spares a second search of the context. A map needs `join`, which builds its index.
+        const bool has_added_event =
+            !looks_for_events && causality::detail::context_access::add_if_one_new(context, theirs);
+        bool is_complete = false;
+        const coterie::detail::scope_exit undo([&] {
+            if (!is_complete) undo_merge(theirs, has_added_event);
+        });
+        if (has_added_event)
+            store().merge_delta(other, known_events<Replica>());
+        else
+            join(other, theirs);
+        is_complete = true;
+        if (!has_added_event) context.merge(theirs);
         prepare_to_share_context();
     }
 
@@ -489,8 +493,7 @@ private:
     /// Whether it pays to look for what `other` tells, rather than to go through all that is here.
     [[nodiscard]] bool is_small(const Store& other, const context_type& theirs) const {
         constexpr std::size_t times = 16, any = static_cast<std::size_t>(-1);
-        const std::size_t size =
-            theirs.contiguous().size() + theirs.cloud().size() + other.rows_up_to(any);
+        const std::size_t size = theirs.range_count() + other.rows_up_to(any);
         return size < store().rows_up_to(times * size + times) / times;
     }
     [[nodiscard]] bool is_small(const causal_state& other) const {
@@ -546,18 +549,11 @@ private:
         return known;
     }
 
-    /// Removes what an incomplete merge has added: the context does not know it.
-    struct half_merged {
-        half_merged(causal_state& s, const context_type& c) noexcept : state(s), theirs(c) {}
-        half_merged(const half_merged&) = delete;
-        half_merged& operator=(const half_merged&) = delete;
-        ~half_merged() {
-            if (!is_complete) state.store().put_back({}, theirs.without(state.context));
-        }
-        causal_state& state;
-        const context_type& theirs;
-        bool is_complete = false;
-    };
+    /// Removes what an incomplete merge has added.
+    [[gnu::noinline]] void undo_merge(const context_type& theirs, bool has_added_event) {
+        if (has_added_event) context = context.without(theirs);
+        store().put_back({}, theirs.without(context));
+    }
 
     Store own_;
     copy_on_write<Store> shared_;  // stands for own_, where it has a value

@@ -25,6 +25,7 @@
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/row_index.hpp>
 #include <coterie/core/detail/same_key.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/dot_columns.hpp>
 #include <coterie/crdt/detail/dot_columns_wire.hpp>
@@ -57,7 +58,7 @@ public:
         return std::min(rows(), most);
     }
 
-    [[nodiscard]] bool contains(const T& x) const {
+    [[nodiscard, gnu::flatten]] bool contains(const T& x) const {
         return index_.is_built() ? index_.find(hash(x), has(x)).has_value() : columns_.contains(x);
     }
 
@@ -124,7 +125,7 @@ public:
     }
 
     /// Removes a row. Returns: whether it was there.
-    bool erase(const dot<Replica>& d) {
+    [[gnu::noinline]] bool erase(const dot<Replica>& d) {
         const std::optional<row> r = columns_.find(d);
         if (!r.has_value()) return false;
         remove_from_index(*r);
@@ -170,7 +171,7 @@ public:
     }
 
     /// As in dot_store.hpp.
-    bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
+    [[gnu::flatten]] bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
         if (!known.are_alive_in(*this)) return false;
         for (const dot<Replica>& d : known) {
             if (!other.is_alive(d)) erase(d);
@@ -333,19 +334,6 @@ private:
         const auto& operator()(const double_row& x) const noexcept { return x.key; }
     };
 
-    /// A row that goes again, unless the index has got it.
-    struct unindexed_row {
-        unindexed_row(dot_columns<T, Replica>& c, row r) noexcept : columns(c), at(r) {}
-        unindexed_row(const unindexed_row&) = delete;
-        unindexed_row& operator=(const unindexed_row&) = delete;
-        ~unindexed_row() {
-            if (!is_indexed) columns.erase(at);
-        }
-        dot_columns<T, Replica>& columns;
-        row at;
-        bool is_indexed = false;
-    };
-
     /// Up to this many rows need no index. Words are compared so quickly that more of them can be scanned.
     static constexpr std::size_t most_without_index =
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
@@ -372,13 +360,16 @@ private:
     }
     void insert_indexed(const dot<Replica>& d, held<T>&& x, std::uint64_t code) {
         const row r = columns_.insert(d, std::move(x));
-        unindexed_row added(columns_, r);
+        bool is_indexed = false;
+        const coterie::detail::scope_exit undo([&] {
+            if (!is_indexed) columns_.erase(r);
+        });
         if (index_.has_room(1)) {
             add_to_index(*this, r, code);
         } else {
             build_index();
         }
-        added.is_indexed = true;
+        is_indexed = true;
     }
 
     /// Calls `f(row)` for the other rows of the value of its first row, in the order of their dots, while it returns true.
@@ -450,7 +441,7 @@ private:
     }
 
     /// Where this throws, the index is what it was.
-    [[gnu::noinline]] void build_index() {
+    [[gnu::noinline, gnu::flatten]] void build_index() {
         dot_table built;
         built.index_.reset(std::max<std::size_t>(rows(), 4));
         add_to_index(built, [this](auto&& f) { columns_.for_each_row_in_memory(f); });

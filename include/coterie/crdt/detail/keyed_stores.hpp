@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/detail/copy_on_write.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
@@ -187,7 +187,7 @@ public:
         for (const row& e : entries_) read(*e).for_each_dot(f);
     }
 
-    [[nodiscard]] const entry* find_entry(const Key& key) const {
+    [[nodiscard, gnu::flatten]] const entry* find_entry(const Key& key) const {
         const row* const e = entries_.find(key);
         return e == nullptr ? nullptr : &**e;
     }
@@ -314,7 +314,10 @@ public:
         };
         {
             const Store none;
-            no_empty_store clean(*this);
+            bool may_have_empty = true;  // After an exception nobody knows.
+            const coterie::detail::scope_exit clean([&] {
+                if (may_have_empty) erase_empty();
+            });
             bool is_any_empty = false;
             entries_.for_each_mutable([&](row& e) {
                 const Store* beside = &none;
@@ -329,7 +332,7 @@ public:
                 edit(*e).merge(mine, *beside, theirs);
                 is_any_empty = is_any_empty || read(*e).is_empty();
             });
-            clean.is_needed = is_any_empty;
+            may_have_empty = is_any_empty;
         }
         while (at != other.entries_.end()) add_next();
         entries_.join(std::move(news));
@@ -624,18 +627,6 @@ private:
             f(**entries_.find(key_in(*under)), std::span<const dot<Replica>>(dots));
         }
     }
-
-    /// At its end, also by an exception, keys without a store are gone.
-    struct no_empty_store {
-        explicit no_empty_store(keyed_stores& s) noexcept : stores(s) {}
-        no_empty_store(const no_empty_store&) = delete;
-        no_empty_store& operator=(const no_empty_store&) = delete;
-        ~no_empty_store() {
-            if (is_needed) stores.erase_empty();
-        }
-        keyed_stores& stores;
-        bool is_needed = true;
-    };
 
     void erase_empty() {
         entries_.erase_if([](const row& e) { return read(*e).is_empty(); });

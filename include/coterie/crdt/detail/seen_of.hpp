@@ -4,13 +4,14 @@
 // What a causal context has seen of one replica, as the bitmaps of its blocks: so that a block of a store is
 // held against the context word by word, and not dot by dot. For the library's own headers.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 
 #include <coterie/causality/causal_context.hpp>
+#include <coterie/causality/detail/dot_cloud.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/count_leading.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -19,12 +20,17 @@ using causality::causal_context;
 using causality::dot_range;
 using causality::replica_name;
 
-/// A view of a context: valid until the context changes.
+/// A view of a context: valid until the context changes, and while the name of the replica exists.
 template <replica_name Replica>
 class seen_of {
 public:
     seen_of(const causal_context<Replica>& context, const Replica& r)
-        : contiguous_(context.contiguous().at(r)), cloud_(context.cloud_of(r)) {}
+        : seen_of(context, r, context.contiguous().at(r)) {}
+    /// For a caller who has found the replica's counter in the version vector.
+    seen_of(const causal_context<Replica>& context, const Replica& r, std::uint64_t contiguous)
+        : contiguous_(contiguous),
+          replica_(r),
+          cloud_(causality::detail::context_access::cloud(context)) {}
 
     /// The slots of block `number` that were seen. Complexity: logarithmic in the ranges beyond the contiguous
     /// ones, and linear in those that are in the block.
@@ -32,55 +38,56 @@ public:
         if (contiguous_ >= (number + 1) * block_dots) return ~block_mask{};
         block_mask mask = slots_between(number, 1, contiguous_);
         const std::uint64_t begin = counter_of(number, 0);
-        for (auto range = first_from(begin);
-             range != cloud_.end() && range->first < begin + block_dots; ++range) {
+        for (auto range = cloud_.from(replica_, begin);
+             range.is_of(replica_) && range->first < begin + block_dots; range.next()) {
             mask = mask | slots_between(number, range->first, range->last);
         }
         return mask;
     }
 
-    /// Removes what was seen from some slots of block `number`.
-    void remove_from(std::uint64_t number, block_mask& mask) const noexcept {
-        if (number < first_gap() || !cloud_.empty()) {
-            mask = mask & ~block(number);
-        } else if (number == first_gap()) {
-            mask.reset_before(static_cast<std::size_t>(contiguous_ % block_dots));
-        }
+    /// Returns false if the version vector alone has all these slots. Requires: number >= first_gap().
+    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& slots) const noexcept {
+        return number > first_gap() || slots.any_from(slot_of(contiguous_ + 1));
     }
 
-    [[nodiscard]] bool is_nothing() const noexcept { return contiguous_ == 0 && cloud_.empty(); }
+    [[nodiscard]] bool is_nothing() const noexcept {
+        return contiguous_ == 0 && !cloud_.from(replica_, 0).is_of(replica_);
+    }
 
     /// Whether all counters from `first` to `last` were seen.
     [[nodiscard]] bool includes(std::uint64_t first, std::uint64_t last) const noexcept {
         if (last <= contiguous_) return true;
-        const auto range = first_from(last);
-        return range != cloud_.end() && range->first <= first;
+        const auto range = cloud_.from(replica_, last);
+        return range.is_of(replica_) && range->first <= first;
     }
 
     /// The first block of which a slot was not seen.
     [[nodiscard]] std::uint64_t first_gap() const noexcept { return contiguous_ / block_dots; }
 
-    /// The first block from `number` on of which any slot was seen, or no_block. Complexity: logarithmic in the
-    /// ranges beyond the contiguous ones.
-    [[nodiscard]] std::uint64_t next_block(std::uint64_t number) const noexcept {
-        const std::uint64_t begin = counter_of(number, 0);
-        if (begin <= contiguous_) return number;
-        const auto range = first_from(begin);
-        if (range == cloud_.end()) return no_block;
-        return std::max(number, block_number(range->first));
-    }
-    static constexpr std::uint64_t no_block = ~std::uint64_t{0};
-
 private:
-    /// The first range that ends at `counter` or after it.
-    [[nodiscard]] auto first_from(std::uint64_t counter) const noexcept {
-        return std::lower_bound(
-            cloud_.begin(), cloud_.end(), counter,
-            [](const dot_range<Replica>& r, std::uint64_t c) { return r.last < c; });
-    }
-
     std::uint64_t contiguous_;
-    std::span<const dot_range<Replica>> cloud_;
+    const Replica& replica_;
+    const causality::detail::dot_cloud<dot_range<Replica>>& cloud_;
+};
+
+/// Looks up replicas in ascending order. A search for each would be most of a merge of states with many writers.
+template <replica_name Replica>
+struct replica_walk {
+    const causal_context<Replica>& context;
+    const causality::version_vector<Replica>& seen = context.contiguous();
+    std::size_t at = 0;
+
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] seen_of<Replica> seek(const Replica& r) {
+        const auto& names = seen.replicas();
+        for (int steps = 0; at < names.size(); ++steps) {
+            if (names[at] == r) return {context, r, seen.counters()[at]};
+            if (r < names[at]) break;
+            at = steps < 4 ? at + 1
+                           : coterie::detail::count_leading(
+                                 names, [&r](const Replica& x) { return x < r; });
+        }
+        return {context, r, 0};
+    }
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -13,14 +13,15 @@
 
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/copy_on_write.hpp>
+#include <coterie/core/detail/count_leading.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/small_vector.hpp>
-#include <coterie/crdt/detail/count_leading.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using coterie::detail::boxed;
 using coterie::detail::copy_on_write;
+using coterie::detail::count_leading;
 using coterie::detail::held;
 using coterie::detail::is_less_value;
 using coterie::detail::is_same_value;

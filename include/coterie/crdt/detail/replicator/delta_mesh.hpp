@@ -28,6 +28,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
+#include <coterie/crdt/detail/delta_buffer.hpp>
 #include <coterie/crdt/detail/replicator/mesh_message.hpp>
 #include <coterie/crdt/detail/replicator/shared_state.hpp>
 #include <coterie/crdt/lattice.hpp>

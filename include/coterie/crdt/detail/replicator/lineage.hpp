@@ -94,7 +94,7 @@ public:
     /// Requires: this start had the id, and makes no more updates under it.
     void add_sealed(const causality::replica_id& id) { insert(stored_.sealed, id); }
     [[nodiscard]] bool is_sealed(const causality::replica_id& id) const {
-        return std::ranges::binary_search(stored_.sealed, id);
+        return std::binary_search(stored_.sealed.begin(), stored_.sealed.end(), id);
     }
 
     /// Gives up on the witnesses that are no peers any more, and with them on the lineage that they have seen.
@@ -108,7 +108,7 @@ public:
 private:
     template <class T>
     void insert(std::vector<T>& sorted, const T& x) {
-        const auto place = std::ranges::lower_bound(sorted, x);
+        const auto place = std::lower_bound(sorted.begin(), sorted.end(), x);
         if (place != sorted.end() && *place == x) return;
         sorted.insert(place, x);
         is_changed_ = true;

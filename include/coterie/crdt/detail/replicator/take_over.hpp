@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <coterie/causality/dot.hpp>
+#include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>

@@ -13,8 +13,8 @@
 
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/count_leading.hpp>
 #include <coterie/core/protocol.hpp>
-#include <coterie/crdt/detail/count_leading.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
@@ -180,8 +180,8 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
     reached_.clear();
     for (const follower& f : followers_) {
         if (!f.counts) continue;
-        const std::size_t ahead =
-            crdt::detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
+        const std::size_t ahead = coterie::detail::count_leading(
+            reached_, [&f](std::uint64_t x) { return x >= f.matched; });
         reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
     }
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;

@@ -8,7 +8,7 @@
 
 #include <coterie/core/detail/platform.hpp>
 
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 /// How many elements at the beginning have a property that no later one has. Complexity: logarithmic.
 template <class Array, class Property>
@@ -23,4 +23,14 @@ std::size_t count_leading(const Array& elements, Property has_it) {
     return first;
 }
 
-}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
+/// The same without a branch on the property. That is faster where it is a comparison of numbers in no order.
+template <class Array, class Property>
+[[gnu::flatten]] std::size_t count_leading_branchless(const Array& elements, Property has_it) {
+    std::size_t first = 0;
+    for (std::size_t size = elements.size(); size != 0; size /= 2)
+        first +=
+            (size - size / 2) & (0 - static_cast<std::size_t>(has_it(elements[first + size / 2])));
+    return first;
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
