@@ -33,6 +33,7 @@ set(slow_files
     causality/shared_clocks
     check/all_orders
     compat/.*
+    consensus/background_snapshot
     consensus/backup
     consensus/backup_recipes
     consensus/calls

@@ -74,3 +74,22 @@ TEST_CASE("a snapshot that covers less than an earlier one is dropped") {
     CHECK(log.log().covered() == 7);
     CHECK(log.log().read_snapshot() == std::vector{std::byte{7}});
 }
+
+TEST_CASE("a snapshot in two pieces is stored whole, also after the disk was full") {
+    sim::disk disk{rng(test::seed())};
+    group_commit log(new record_log_on<sim::disk>(*record_log<sim::disk>::open(disk, "log")));
+    std::vector<std::byte> wanted(group_commit::snapshot_part + 5, std::byte{2});
+    log.add_snapshot(1, {std::byte{1}}, wanted);
+    wanted.insert(wanted.begin(), std::byte{1});
+    disk.set_profile({.capacity = 100'000});
+    log.begin();
+    REQUIRE(log.write().error().code == record_log_errc::no_space);
+    disk.set_profile({});
+    for (;;) {
+        REQUIRE(log.write());
+        REQUIRE(log.sync());
+        if (log.finish() == 1) break;
+        log.begin();
+    }
+    CHECK((log.log().read_snapshot() == wanted));
+}

@@ -66,7 +66,7 @@
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
-#include <coterie/adapt/posix_files.hpp>
+#include <coterie/adapt/posix_files.hpp>  // IWYU pragma: keep
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/callback_slot.hpp>
@@ -74,16 +74,16 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/host_observer.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/file_system.hpp>
+#include <coterie/core/file_system.hpp>  // IWYU pragma: keep
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/host_timer.hpp>
 #include <coterie/core/os_entropy.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/core/record_log.hpp>
+#include <coterie/core/record_log.hpp>  // IWYU pragma: keep
 #include <coterie/core/record_log_error.hpp>
-#include <coterie/core/text.hpp>
+#include <coterie/core/text.hpp>  // IWYU pragma: keep
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -207,7 +207,8 @@ private:
         return {.boot = boot(),
                 .max_message = most,
                 .limits = coterie::detail::limits_for_messages(most),
-                .max_calls = network_.options().max_calls};
+                .max_calls = network_.options().max_calls,
+                .has_real_time = true};
     }
     void append_status(std::string& out) const override { network().append_to(out); }
     void take_members(const std::string& protocol_name, std::vector<std::string>&& names) override {

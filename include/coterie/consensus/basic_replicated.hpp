@@ -62,6 +62,9 @@ concept applies_commands =
 /// A state that can be replicated: it changes only by commands.
 ///
 /// Equal commands in equal order must lead to equal states on all nodes. The state has a codec, for snapshots.
+///
+/// A state whose copies are cheap may have `static constexpr bool copies_on_write = true` and `std::size_t encoded_size()
+/// const`, which estimates its encoding quickly. A large snapshot is then encoded from a copy, on another thread.
 template <class M>
 concept state_machine = std::copyable<M> && encodable<M> && detail::applies_commands<M>;
 
@@ -90,7 +93,7 @@ struct replicated_options {
     std::size_t snapshot_after_bytes = std::size_t{16} << 20;
     bool tells_applied = false;  ///< whether the event `applied` comes
     /// The largest encoding of a state in memory. Above it `submit` returns state_too_large, unless the machine has
-    /// `bool may_grow(const command&) const` and that returns false. Each snapshot pauses the node in proportion to it.
+    /// `bool may_grow(const command&) const` and that returns false. Encoding pauses the node in proportion to it.
     std::size_t max_state_bytes = std::size_t{256} << 20;
     /// Whether a snapshot of 1 MiB or more is verified on another thread. Set it to false if decoding a state, or destroying
     /// it, uses data that is shared and not thread-safe.
@@ -403,6 +406,7 @@ private:
     }
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
+    bool save_copy_of_state(steady_time now);
     [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
                                         steady_time now, output& out);
 
@@ -426,6 +430,7 @@ private:
     std::optional<raft_errc> stopped_by_;  // Why this node takes no part.
     std::uint64_t unreadable_snapshots_ = 0;
     detail::snapshot_check verifying_;
+    bool has_real_time_ = false;
     steady_time measure_at_ =
         steady_time::min();  // A state above its limit is measured again then.
 

@@ -366,6 +366,8 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
 template <>
 struct coterie::codec<coterie::consensus::raft_snapshot> {
     using snapshot = coterie::consensus::raft_snapshot;
+    /// The member that the encoding ends with. A host stores it without a copy.
+    static constexpr auto trailing_bytes = &snapshot::state;
 
     static void encode(writer& w, const snapshot& x) {
         consensus::detail::encode_ballot(w, x);

@@ -116,7 +116,12 @@ public:
     void add(persist_token token, std::span<const std::byte> record);
     /// Adds a snapshot of all requests so far, or one that takes the next token itself. It replaces a snapshot that
     /// was not begun. If it covers less than an earlier one, it is dropped. Requires: it covers something.
-    void add_snapshot(persist_token covers, std::vector<std::byte> bytes);
+    void add_snapshot(persist_token covers, std::vector<std::byte> bytes) {
+        add_snapshot(covers, {}, std::move(bytes));
+    }
+    /// Adds a snapshot that is a short `head` and then `bytes`, which spares the copy that would join them.
+    void add_snapshot(persist_token covers, std::vector<std::byte> head,
+                      std::vector<std::byte> bytes);
 
     /// Returns true if requests wait and no group is being written.
     [[nodiscard]] bool can_begin() const noexcept { return !is_under_way_ && !is_idle(); }
@@ -149,6 +154,7 @@ private:
     };
     struct snapshot {
         persist_token covers;
+        std::vector<std::byte> head;
         std::vector<std::byte> bytes;
         bool takes_token;  // records after it must wait
         std::size_t written = 0;
@@ -183,6 +189,7 @@ COTERIE_DETAIL_DECL void group_commit::add(persist_token token, std::span<const 
 }
 
 COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
+                                                    std::vector<std::byte> head,
                                                     std::vector<std::byte> bytes) {
     COTERIE_ASSERT(0 < covers && covers <= last_ + 1);
     if (covers < covered_) return;  // it took longer than a newer one
@@ -194,7 +201,7 @@ COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
     } else if (next_snapshot_.has_value() && next_snapshot_->takes_token) {
         return;  // the state that is to be installed comes first, and says as much
     }
-    next_snapshot_.emplace(snapshot{covers, std::move(bytes), takes_token});
+    next_snapshot_.emplace(snapshot{covers, std::move(head), std::move(bytes), takes_token});
 }
 
 COTERIE_DETAIL_DECL void group_commit::begin() {
@@ -233,6 +240,8 @@ COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_records
 COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     if (!s.is_begun) {
         if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
+        if (!s.head.empty())
+            if (auto added = log_->add_to_snapshot(s.head); !added.has_value()) return added;
         s.is_begun = true;
         s.written = 0;
     }

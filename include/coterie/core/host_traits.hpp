@@ -35,6 +35,9 @@ struct host_traits {
     /// Whether the host stores this protocol's records. A protocol with `static constexpr bool needs_storage = false`
     /// also runs on a host without a directory, and must then ask for no record and no snapshot.
     bool has_storage = false;
+    /// Whether time passes by itself, unlike in a simulation. Only then may a protocol's output depend on how far
+    /// another thread has come.
+    bool has_real_time = false;
 };
 
 namespace detail {

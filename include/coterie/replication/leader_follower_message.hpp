@@ -271,6 +271,8 @@ struct coterie::codec<coterie::replication::shipping_record> {
 template <>
 struct coterie::codec<coterie::replication::shipping_snapshot> {
     using snapshot = coterie::replication::shipping_snapshot;
+    /// The member that the encoding ends with. A host stores it without a copy.
+    static constexpr auto trailing_bytes = &snapshot::state;
 
     static void encode(writer& w, const snapshot& x) {
         coterie::replication::detail::encode_members_and_epoch(w, x);

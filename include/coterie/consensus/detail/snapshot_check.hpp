@@ -4,8 +4,10 @@
 // Decodes a large snapshot on a thread of its own, before the snapshot replaces any entry. For `replicated`.
 //
 // Building and destroying a second state takes several times as long as its encoding, and a codec cannot be interrupted.
-// The result is taken at a time that follows from the size alone, so that a simulation stays deterministic.
+// A state that is cheap to copy is also encoded there. The result is taken at a time that follows from the size alone, so
+// that a simulation stays deterministic. In real time it is taken later if the thread is still running.
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -15,6 +17,7 @@
 #include <vector>
 
 #include <coterie/consensus/raft_message.hpp>
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/try_catch.hpp>
@@ -35,6 +38,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 class snapshot_check {
 public:
     using decoder = bool (*)(std::span<const std::byte> state);
+    /// Appends the rest of a state.
+    using encoder = callback<void(std::vector<std::byte>& state)>;
     /// A smaller state is decoded in a few milliseconds.
     static constexpr std::size_t least_bytes = std::size_t{1} << 20;
 
@@ -55,16 +60,24 @@ public:
         return is_in_flight() ? job_->due_at : steady_time::max();
     }
 
-    /// Takes the state after the last applied entry. Where no thread can be started, it decodes at once. Requires: no
-    /// check is in flight.
+    /// Takes the state after the last applied entry. With `encode_rest` it is only the beginning, of about `size` bytes in
+    /// all. Where no thread can be started, it does the work at once. Requires: no check is in flight.
     template <class Raft>
-    void begin(const Raft& raft, std::vector<std::byte> state, decoder decodes, steady_time now) {
+    void begin(const Raft& raft, std::vector<std::byte> state, std::size_t size,
+               encoder encode_rest, decoder decodes, steady_time now) {
         job_ = coterie::detail::boxed<job>(std::in_place);
         job& j = *job_;
-        j.due_at = saturating_add(now, time_per_byte * static_cast<std::int64_t>(state.size()));
+        const auto delay_per_byte = time_per_byte + turn_per_byte * turn_of(raft);
+        j.due_at = saturating_add(now, delay_per_byte * static_cast<std::int64_t>(size));
         j.snapshot = raft.snapshot_of_applied(std::move(state));
+        j.encode_rest = std::move(encode_rest);
         j.decodes = decodes;
         if (!start_thread(j)) run(&j);
+    }
+    /// Moves `due_at` ahead if `finish` would have to wait.
+    void postpone_if_running(steady_time now) noexcept {
+        if (is_in_flight() && !job_->is_done)
+            job_->due_at = saturating_add(now, std::chrono::milliseconds(10));
     }
     /// Waits for the check in flight, if any, and compacts the log. Returns: false if the state was not decoded.
     template <class Raft>
@@ -82,12 +95,24 @@ public:
 private:
     // A std::map of short strings takes up to a third of this time.
     static constexpr std::chrono::nanoseconds time_per_byte{50};
+    static constexpr std::chrono::nanoseconds turn_per_byte{15};
+
+    /// All nodes take a snapshot at the same entry. They write it in three turns, so that a majority has a free disk.
+    template <class Raft>
+    static std::int64_t turn_of(const Raft& raft) {
+        std::int64_t before = 0;
+        for (const auto& voter : raft.members().voters)
+            before += voter < raft.identity_.name ? 1 : 0;
+        return before % 3;
+    }
 
     struct job {
         raft_snapshot snapshot;
+        encoder encode_rest;
         decoder decodes = nullptr;
         steady_time due_at;
         bool is_decoded = false;
+        std::atomic<bool> is_done = false;
 #if COTERIE_DETAIL_HAS_PTHREADS
         // NOLINTNEXTLINE(misc-include-cleaner): <pthread.h> has it
         std::optional<pthread_t> thread;
@@ -96,8 +121,13 @@ private:
 
     static void* run(void* address) noexcept {
         job& j = *static_cast<job*>(address);
-        coterie::detail::try_catch([&] { j.is_decoded = j.decodes(j.snapshot.state); },
-                                   [&] { j.is_decoded = false; });
+        const auto work = [&] {
+            // The copy of the state ends with its encoder, so that later commands need not copy what they change.
+            if (encoder encode_rest = std::move(j.encode_rest)) encode_rest(j.snapshot.state);
+            j.is_decoded = j.decodes(j.snapshot.state);
+        };
+        coterie::detail::try_catch(work, [&] { j.is_decoded = false; });
+        j.is_done = true;
         return nullptr;
     }
 

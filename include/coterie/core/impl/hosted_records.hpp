@@ -3,6 +3,7 @@
 
 // How a host stores the records of a protocol, and recovers it from them. core/host.hpp includes this header.
 
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -67,6 +68,39 @@ std::optional<host_error> hosted<P>::recover() {
     return repair_log();
 }
 
+namespace detail {
+
+/// The encoding of a snapshot is `head` and then `bytes`.
+struct snapshot_encoding {
+    std::vector<std::byte> head;
+    std::vector<std::byte> bytes;
+};
+
+/// A codec may name the member that it writes last, by `writer::bytes`. A large one is then moved out of the snapshot,
+/// since a copy would pause the host for as long as the encoding of a state does.
+template <class Snapshot>
+snapshot_encoding encode_snapshot(Snapshot& snapshot) {
+    snapshot_encoding encoded;
+    if constexpr (requires {
+                      {
+                          codec<Snapshot>::trailing_bytes
+                      } -> std::same_as<std::vector<std::byte> Snapshot::* const&>;
+                  }) {
+        std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
+        if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
+    }
+    const bool is_moved = !encoded.bytes.empty();
+    writer w(is_moved ? encoded.head : encoded.bytes);
+    encode_newest(w, snapshot);
+    if (is_moved) {
+        encoded.head.pop_back();  // This is the length of the member that was left empty.
+        w.varint(encoded.bytes.size());
+    }
+    return encoded;
+}
+
+}  // namespace detail
+
 // After each call, since a snapshot comes after the records of its own call, and before those of the next one.
 template <hostable_protocol P>
 void hosted<P>::persist() {
@@ -80,11 +114,10 @@ void hosted<P>::persist() {
         }
         out_.records.clear();
         if (out_.snapshot.has_value()) {
-            std::vector<std::byte> bytes;
-            writer w(bytes);
-            encode_newest(w, out_.snapshot->snapshot);
-            if (host_->has_log()) host_->observer_->took_snapshot(*this, bytes.size());
-            log_->add_snapshot(out_.snapshot->covers, std::move(bytes));
+            auto [head, bytes] = detail::encode_snapshot(out_.snapshot->snapshot);
+            if (host_->has_log())
+                host_->observer_->took_snapshot(*this, head.size() + bytes.size());
+            log_->add_snapshot(out_.snapshot->covers, std::move(head), std::move(bytes));
             out_.snapshot.reset();
         }
         host_->store(*this);

@@ -9,7 +9,6 @@
 // members run a later version.
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -57,6 +57,7 @@ replicated_status basic_replicated<S, M>::status() const {
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::run_on(const host_traits& host) {
     if (boot_ == 0) boot_ = host.boot;
+    has_real_time_ = host.has_real_time;
     check_.run_on(host, options_.raft);
     raft_.run_on(host);
 }

@@ -15,6 +15,7 @@
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/replica_digest.hpp>
+#include <coterie/consensus/detail/snapshot_check.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
@@ -63,6 +64,7 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
             raft_.refuse_snapshot();
         }
     }
+    if (now >= verifying_.due_at() && has_real_time_) verifying_.postpone_if_running(now);
     // The output has one place for a snapshot.
     if (now >= verifying_.due_at() && !out.snapshot && !verifying_.finish(raft_, now, out))
         ++unreadable_snapshots_;
@@ -178,18 +180,42 @@ bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
 
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::save_state(steady_time now, output& out) {
+    has_used_options_ = false;
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
+    if (save_copy_of_state(now)) return;
     std::vector<std::byte> state = encode_state();
     if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
         out.events.push_back({event(event::state_too_large, state.size())});
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
-    has_used_options_ = false;
-    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
     // The entries are the only other copy of the state.
     if (is_verified_in_background(state))
-        verifying_.begin(raft_, std::move(state), decodes, now);
+        verifying_.begin(raft_, std::move(state), snapshot_bytes_, {}, decodes, now);
     else if (is_readable(state))
         raft_.save_snapshot(std::move(state), now, out);
+}
+
+// Returns: false if the state has to be encoded on this thread.
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::save_copy_of_state([[maybe_unused]] steady_time now) {
+    if constexpr (requires { requires S::copies_on_write; }) {
+        std::vector<std::byte> sessions = coterie::encode(sessions_);
+        const std::size_t size = sessions.size() + machine().encoded_size();
+        // An estimate is no reason to refuse commands, so a state that may be too large is measured.
+        if (!options_.verifies_in_background || size < detail::snapshot_check::least_bytes ||
+            size > options_.max_state_bytes)
+            return false;
+        auto encode_machine = [copy = machine_, size](std::vector<std::byte>& state) {
+            state.reserve(size + size / 8);
+            writer w(state);
+            codec<S>::encode(w, copy);
+        };
+        verifying_.begin(raft_, std::move(sessions), size, std::move(encode_machine), decodes, now);
+        snapshot_bytes_ = size;
+        applied_bytes_ = 0;
+        return true;
+    }
+    return false;
 }
 
 // Requires: the state was above its limit at the last snapshot.
