@@ -11,6 +11,12 @@
 #include <optional>
 #include <utility>
 
+#ifdef COTERIE_BOOST_ASIO
+#include <boost/asio/post.hpp>  // IWYU pragma: keep
+#else
+#include <asio/post.hpp>  // IWYU pragma: keep
+#endif
+
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
@@ -126,10 +132,11 @@ private:
 /// Calls a function at the time that was set last.
 ///
 /// Setting it later than before costs no system call: then it wakes up at the earlier time and looks again. So a
-/// protocol may move its deadline with each message.
+/// protocol may move its deadline with each message. Neither does a time that has passed already.
 class boottime_alarm : public std::enable_shared_from_this<boottime_alarm> {
 public:
-    boottime_alarm(const strand& on, callback<void()> ring) : timer_(on), ring_(std::move(ring)) {}
+    boottime_alarm(const strand& on, callback<void()> ring)
+        : on_(on), timer_(on), ring_(std::move(ring)) {}
 
     /// Returns: false where the system has no descriptor left.
     bool open() { return is_open_ = timer_.open(); }
@@ -140,7 +147,7 @@ public:
     /// From now on it rings at that time only, or never.
     void set(std::optional<steady_time> when) {
         when_ = when;
-        if (when.has_value() && (!armed_.has_value() || *when < *armed_)) arm(*when);
+        arm();
     }
 
     /// It never rings again.
@@ -151,29 +158,42 @@ public:
     }
 
 private:
-    void arm(steady_time when) {
-        armed_ = when;
-        if (is_open_) timer_.set(when);
+    void arm() {
+        if (!is_open_ || is_posted_ || !when_.has_value()) return;
+        if (armed_.has_value() && *armed_ <= *when_) return;
+        if (*when_ > boottime_clock::now()) {
+            armed_ = when_;
+            return timer_.set(*when_);
+        }
+        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
+        asio::post(on_, [self = shared_from_this()] {
+            self->is_posted_ = false;
+            self->ring_if_due();
+        });
+        is_posted_ = true;
     }
 
     void wait() {
-        timer_.wait([self = shared_from_this()] { self->woke(); });
+        timer_.wait([self = shared_from_this()] {
+            self->armed_.reset();
+            self->ring_if_due();
+            if (self->is_open_) self->wait();
+        });
     }
 
-    void woke() {
-        if (!is_open_) return;
-        armed_.reset();
-        if (when_.has_value() && *when_ <= boottime_clock::now()) {
+    void ring_if_due() {
+        if (is_open_ && when_.has_value() && *when_ <= boottime_clock::now()) {
             when_.reset();
             ring_();
         }
-        if (when_.has_value() && !armed_.has_value()) arm(*when_);
-        if (is_open_) wait();
+        arm();
     }
 
+    strand on_;
     boottime_timer timer_;
     callback<void()> ring_;
     bool is_open_ = false;
+    bool is_posted_ = false;
     std::optional<steady_time> when_;
     std::optional<steady_time> armed_;
 };
