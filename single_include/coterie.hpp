@@ -1547,34 +1547,7 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 }
 #include <algorithm>
 #include <vector>
-#include <optional>
-
-// <coterie/causality/error.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality {
-
-enum class causality_errc : std::uint8_t {
-
-    counter_exhausted,
-
-    unknown_member,
-
-    retired_otherwise,
-};
-
-[[nodiscard]] constexpr const char* describe(causality_errc code) noexcept {
-    switch (code) {
-        case causality_errc::counter_exhausted: return "counter of the replica is exhausted";
-        case causality_errc::unknown_member: return "not a member";
-        case causality_errc::retired_otherwise:
-            return "replica already retired with a different event count";
-    }
-    return "unknown causality error";
-}
-
-inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
-
-}
-#include <array>
+#include <atomic>
 #include <bit>
 #include <cstring>
 
@@ -1625,6 +1598,8 @@ constexpr void store(T value, std::byte* to) noexcept {
 inline void prefetch(const void* at) noexcept {
 #ifdef __GNUC__
     __builtin_prefetch(at);
+    __asm__ __volatile__(
+        "");
 #else
     (void)at;
 #endif
@@ -1656,6 +1631,346 @@ struct product128 {
 }
 
 }
+
+// <coterie/core/detail/copy_on_write.hpp>
+#if __has_include(<sys/single_threaded.h>)
+#include <sys/single_threaded.h>
+#endif
+
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::ptrdiff_t add_owners(
+    std::atomic<std::ptrdiff_t>& owners, std::ptrdiff_t change) noexcept {
+#if __has_include(<sys/single_threaded.h>)
+    if (::__libc_single_threaded != 0) {
+        const std::ptrdiff_t sum = owners.load(std::memory_order_relaxed) + change;
+        owners.store(sum, std::memory_order_relaxed);
+        return sum;
+    }
+#endif
+    return owners.fetch_add(change, std::memory_order_acq_rel) + change;
+}
+
+template <class T>
+class copy_on_write {
+public:
+    copy_on_write() = default;
+    explicit copy_on_write(T&& x) : node_(new node{std::move(x)}) {}
+    copy_on_write(const copy_on_write& other)
+        : node_(other.has_value() ? new node{other.node_->value} : nullptr) {}
+    copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
+    copy_on_write& operator=(const copy_on_write& other) {
+        if (this != &other) *this = copy_on_write(other);
+        return *this;
+    }
+
+    copy_on_write& operator=(copy_on_write&& other) noexcept {
+        release(std::exchange(node_, nullptr));
+        node_ = std::exchange(other.node_, nullptr);
+        return *this;
+    }
+    ~copy_on_write() { release(node_); }
+
+    [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
+
+    [[nodiscard]] copy_on_write share() const noexcept {
+        add_owners(node_->owners, 1);
+        copy_on_write other;
+        other.node_ = node_;
+        return other;
+    }
+
+    [[nodiscard]] bool is_shared() const noexcept {
+        return has_value() && node_->owners.load(std::memory_order_acquire) != 1;
+    }
+    [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
+        return has_value() && node_ == other.node_;
+    }
+
+    [[nodiscard]] const T& read() const noexcept { return node_->value; }
+
+    [[nodiscard]] T& edit() {
+        if (is_shared()) *this = copy_on_write(*this);
+        return node_->value;
+    }
+
+    friend bool operator==(const copy_on_write& a, const copy_on_write& b) {
+        return a.node_ == b.node_ || (a.has_value() && b.has_value() && a.read() == b.read());
+    }
+
+private:
+    struct node {
+        T value;
+        std::atomic<std::ptrdiff_t> owners = 1;
+    };
+
+    static void release(node* n) noexcept {
+        if (n != nullptr) leave(n);
+    }
+
+    [[gnu::noinline]] static void leave(node* n) noexcept {
+        if (add_owners(n->owners, -1) == 0) delete n;
+    }
+
+    node* node_ = nullptr;
+};
+
+}
+
+// <coterie/core/detail/count_leading.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class Array, class Property>
+std::size_t count_leading(const Array& elements, Property has_it) {
+    std::size_t first = 0;
+    for (std::size_t size = elements.size(); size != 0;) {
+        const std::size_t half = size / 2;
+        const bool goes_on = has_it(elements[first + half]);
+        first += goes_on ? half + 1 : 0;
+        size = goes_on ? size - half - 1 : half;
+    }
+    return first;
+}
+
+template <class Array, class Property>
+[[gnu::flatten]] std::size_t count_leading_branchless(const Array& elements, Property has_it) {
+    std::size_t first = 0;
+    for (std::size_t size = elements.size(); size != 0; size /= 2)
+        first +=
+            (size - size / 2) & (0 - static_cast<std::size_t>(has_it(elements[first + size / 2])));
+    return first;
+}
+
+}
+
+// <coterie/causality/detail/dot_cloud.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
+
+template <class Range>
+class dot_cloud {
+    using replica = decltype(Range::replica);
+    using chunk = std::vector<Range>;
+
+public:
+
+    struct cursor {
+        const Range* at;
+        const chunk* current;
+        const chunk* last;
+
+        [[nodiscard]] bool is_valid() const { return at != current->data() + current->size(); }
+        [[nodiscard]] bool is_of(const replica& r) const { return is_valid() && at->replica == r; }
+        const Range* operator->() const { return at; }
+        void next() {
+            ++at;
+            if (!is_valid() && current != last) at = (++current)->data();
+        }
+    };
+
+    dot_cloud() = default;
+    explicit dot_cloud(chunk&& sorted) noexcept : flat_(std::move(sorted)) {}
+    dot_cloud(const dot_cloud& other)
+        : flat_(other.is_split() ? chunk() : chunk(other.flat_)), split_(other.split_) {}
+    dot_cloud(dot_cloud&& other) noexcept
+        : flat_(std::move(other.flat_)), split_(std::move(other.split_)) {}
+    dot_cloud& operator=(const dot_cloud& other) { return *this = dot_cloud(other); }
+    dot_cloud& operator=(dot_cloud&& other) noexcept {
+        flat_ = std::move(other.flat_);
+        split_ = std::move(other.split_);
+        if (is_split()) rearrange();
+        return *this;
+    }
+
+    [[nodiscard]] std::size_t size() const {
+        return is_split() ? split_.read().size : flat_.size();
+    }
+    [[nodiscard]] bool empty() const { return !is_split() && flat_.empty(); }
+    [[nodiscard]] bool is_exposed() const { return is_exposed_.load(std::memory_order_relaxed); }
+
+    const chunk& expose() const {
+        is_exposed_.store(true, std::memory_order_relaxed);
+        if (!is_split()) return flat_;
+
+        while (is_locked_.exchange(true, std::memory_order_acquire)) continue;
+        if (flat_.empty())
+            for (cursor c = begin(); c.is_valid(); c.next()) flat_.push_back(*c.at);
+        is_locked_.store(false, std::memory_order_release);
+        return flat_;
+    }
+
+    [[nodiscard]] cursor begin() const { return cursor_at({0, 0}); }
+
+    [[nodiscard]] cursor from(const replica& r, std::uint64_t counter) const {
+        return cursor_at(empty() ? place{0, 0} : place_of(r, counter));
+    }
+
+    [[nodiscard]] std::uint64_t last_of(const replica& r) const {
+        const auto [c, i] = place_of(r, ~std::uint64_t{0});
+        if (c == 0 && i == 0) return 0;
+        const Range& before = i == 0 ? chunks()[c - 1].back() : chunks()[c][i - 1];
+        return before.replica == r ? before.last : 0;
+    }
+
+    bool insert(const Range& added) {
+        if (is_split() ||
+            !(flat_.empty() || is_before(flat_.back(), added.replica, added.first - 1)))
+            return join(added);
+        flat_.reserve(2);
+        flat_.push_back(added);
+        return true;
+    }
+
+    [[gnu::noinline]] std::uint64_t take_run(const replica& r, std::uint64_t last) {
+        rearrange();
+        return absorb(place_of(r, 0), r, last);
+    }
+
+    friend bool operator==(const dot_cloud& a, const dot_cloud& b) {
+        if (a.size() != b.size()) return false;
+        for (cursor x = a.begin(), y = b.begin(); x.is_valid(); x.next(), y.next())
+            if (*x.at != *y.at) return false;
+        return true;
+    }
+
+private:
+    static constexpr std::size_t most_in_chunk = 64;
+
+    struct place {
+        std::size_t chunk_index;
+        std::size_t index;
+    };
+    struct pieces {
+        std::vector<chunk> chunks;
+        std::size_t size = 0;
+    };
+
+    [[nodiscard]] bool is_split() const { return split_.has_value(); }
+    [[nodiscard]] std::span<const chunk> chunks() const {
+        if (is_split()) return split_.read().chunks;
+        return {&flat_, 1};
+    }
+    [[nodiscard]] chunk& chunk_at(std::size_t c) {
+        return is_split() ? split_.edit().chunks[c] : flat_;
+    }
+    [[nodiscard]] cursor cursor_at(place p) const {
+        const chunk& ranges = chunks()[p.chunk_index];
+        return {ranges.data() + p.index, &ranges, &chunks().back()};
+    }
+
+    [[nodiscard, gnu::noinline, gnu::flatten]] place place_of(const replica& r,
+                                                              std::uint64_t counter) const {
+        const auto is_earlier = [&](const Range& x) { return is_before(x, r, counter); };
+        const auto ends_before = [&](const chunk& ranges) { return is_earlier(ranges.back()); };
+        const auto all = chunks();
+        const auto c =
+            coterie::detail::count_leading_branchless(all.first(all.size() - 1), ends_before);
+
+        for (std::size_t i = 0; is_split() && i < all[c].size(); i += 2)
+            coterie::detail::prefetch(&all[c][i]);
+        return {c, coterie::detail::count_leading_branchless(all[c], is_earlier)};
+    }
+
+    static auto nth(auto& all, std::size_t i) { return all.begin() + std::ptrdiff_t(i); }
+    static bool is_before(const Range& x, const replica& r, std::uint64_t counter) {
+        return x.replica == r ? x.last < counter : x.replica < r;
+    }
+    static bool continues(const Range& x, const replica& r, std::uint64_t last) {
+        return x.replica == r && x.first <= last + 1;
+    }
+
+    [[gnu::noinline]] bool join(const Range& added) {
+        if (is_split() || flat_.size() > most_in_chunk) rearrange();
+        const auto [c, i] = place_of(added.replica, added.first - 1);
+        chunk& ranges = chunk_at(c);
+        if (i < ranges.size() && continues(ranges[i], added.replica, added.last)) {
+            Range& grown = ranges[i];
+            if (grown.first <= added.first && added.last <= grown.last) return false;
+            grown.first = std::min(grown.first, added.first);
+            grown.last = absorb({c, i + 1}, added.replica, std::max(grown.last, added.last));
+            return true;
+        }
+        ranges.insert(nth(ranges, i), added);
+        if (!is_split()) return true;
+        ++split_.edit().size;
+        if (ranges.size() < most_in_chunk) return true;
+        chunk upper(ranges.begin() + most_in_chunk / 2, ranges.end());
+        split_.edit().chunks.insert(nth(split_.edit().chunks, c + 1), std::move(upper));
+        chunk_at(c).resize(most_in_chunk / 2);
+        return true;
+    }
+
+    std::uint64_t absorb(place start, const replica& r, std::uint64_t last) {
+        auto [c, i] = start;
+        for (; c < chunks().size(); ++c, i = 0) {
+            chunk& ranges = chunk_at(c);
+            const auto first = nth(ranges, i);
+            auto end = first;
+            for (; end != ranges.end() && continues(*end, r, last); ++end)
+                last = std::max(last, end->last);
+            if (is_split()) split_.edit().size -= static_cast<std::size_t>(end - first);
+            end = ranges.erase(first, end);
+            if (end != ranges.end()) break;
+        }
+        const std::size_t first_empty = start.chunk_index + (start.index == 0 ? 0 : 1);
+        if (!is_split() || c <= first_empty) return last;
+        auto& all = split_.edit().chunks;
+        all.erase(nth(all, first_empty), nth(all, c));
+        if (size() == 0) split_ = {};
+        return last;
+    }
+
+    [[gnu::noinline]] void rearrange() {
+        if (is_exposed()) {
+            expose();
+            split_ = {};
+            return;
+        }
+        if (!is_split() && flat_.size() > most_in_chunk) {
+            pieces cut{.chunks = {}, .size = flat_.size()};
+            for (std::size_t i = 0; i < cut.size; i += most_in_chunk / 2)
+                cut.chunks.emplace_back(&flat_[i],
+                                        flat_.data() + std::min(i + most_in_chunk / 2, cut.size));
+            split_ = decltype(split_)(std::move(cut));
+        }
+        if (is_split()) flat_ = chunk();
+    }
+
+    mutable chunk flat_;
+    coterie::detail::copy_on_write<pieces> split_;
+    mutable std::atomic<bool> is_exposed_ =
+        false;
+    mutable std::atomic<bool> is_locked_ = false;
+};
+
+}
+#include <optional>
+
+// <coterie/causality/error.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
+
+enum class causality_errc : std::uint8_t {
+
+    counter_exhausted,
+
+    unknown_member,
+
+    retired_otherwise,
+};
+
+[[nodiscard]] constexpr const char* describe(causality_errc code) noexcept {
+    switch (code) {
+        case causality_errc::counter_exhausted: return "counter of the replica is exhausted";
+        case causality_errc::unknown_member: return "not a member";
+        case causality_errc::retired_otherwise:
+            return "replica already retired with a different event count";
+    }
+    return "unknown causality error";
+}
+
+inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
+
+}
+#include <array>
 
 // <coterie/core/hashable.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -1730,7 +2045,7 @@ struct dot {
         coterie::detail::append_decimal(out, counter);
     }
 
-    friend auto operator<=>(const dot&, const dot&) = default;
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] friend auto operator<=>(const dot&, const dot&) = default;
     friend bool operator==(const dot&, const dot&) = default;
 };
 
@@ -1960,29 +2275,33 @@ public:
     void push_back(const T& x) { emplace_back(x); }
     void push_back(T&& x) { emplace_back(std::move(x)); }
 
-    [[gnu::noinline]] void insert(const T* before, T x) {
+    [[gnu::noinline, gnu::flatten]] void insert(const T* before, T x) {
         const auto at = static_cast<std::size_t>(before - data_);
         if (at == size_) return push_back(std::move(x));
         emplace_back(T(std::move(back())));
-        for (std::size_t i = size_ - 2; i > at; --i) data_[i] = std::move(data_[i - 1]);
-        data_[at] = std::move(x);
+        T* const gap = data_ + at;
+        T* to = end() - 2;
+        if constexpr (std::is_trivially_copyable_v<T> || !std::is_nothrow_move_constructible_v<T>) {
+            std::move_backward(gap, to, to + 1);
+            *gap = std::move(x);
+        } else {
+
+            for (to->~T(); to != gap; (--to)->~T())
+                ::new (static_cast<void*>(to)) T(std::move(to[-1]));
+            ::new (static_cast<void*>(gap)) T(std::move(x));
+        }
     }
 
     void erase(const T* first, const T* last) {
         if (first == last) return;
-        T* to = data_ + (first - data_);
-        for (T* from = data_ + (last - data_); from != end(); ++from) *to++ = std::move(*from);
+        const T* const to = std::move(data_ + (last - data_), end(), data_ + (first - data_));
         truncate(static_cast<std::uint32_t>(to - data_));
     }
     void erase(const T* at) { erase(at, at + 1); }
     void clear() noexcept { truncate(0); }
 
     friend bool operator==(const small_vector& a, const small_vector& b) {
-        if (a.size_ != b.size_) return false;
-        for (std::size_t i = 0; i < a.size_; ++i) {
-            if (!(a[i] == b[i])) return false;
-        }
-        return true;
+        return a.size_ == b.size_ && std::equal(a.begin(), a.end(), b.begin());
     }
 
 private:
@@ -3026,15 +3345,13 @@ public:
 
     template <class F>
     friend void for_each_pair(const counter_table& a, const counter_table& b, F&& f) {
-        std::size_t i = 0, j = 0;
-        while (i < a.size() || j < b.size()) {
-            const bool mine = j == b.size() || (i < a.size() && !(b.replicas_[j] < a.replicas_[i]));
-            const bool theirs =
-                i == a.size() || (j < b.size() && !(a.replicas_[i] < b.replicas_[j]));
+        const std::size_t n = a.size(), m = b.size();
+        for (std::size_t i = 0, j = 0; i < n || j < m;) {
+            const bool is_same = i < n && j < m && a.replicas_[i] == b.replicas_[j];
+            const bool mine = is_same || j == m || (i < n && a.replicas_[i] < b.replicas_[j]);
+            const bool theirs = is_same || !mine;
             const Replica& r = mine ? a.replicas_[i] : b.replicas_[j];
-            if (!f(r, mine ? a.counters_[i] : 0, theirs ? b.counters_[j] : 0)) return;
-            i += mine ? 1 : 0;
-            j += theirs ? 1 : 0;
+            if (!f(r, mine ? a.counters_[i++] : 0, theirs ? b.counters_[j++] : 0)) return;
         }
     }
 
@@ -3317,74 +3634,6 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
         return v;
     }
 };
-#include <atomic>
-
-// <coterie/core/detail/copy_on_write.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class T>
-class copy_on_write {
-public:
-    copy_on_write() = default;
-    explicit copy_on_write(T&& x) : node_(new node{std::move(x)}) {}
-    copy_on_write(const copy_on_write& other)
-        : node_(other.has_value() ? new node{other.node_->value} : nullptr) {}
-    copy_on_write(copy_on_write&& other) noexcept : node_(std::exchange(other.node_, nullptr)) {}
-    copy_on_write& operator=(const copy_on_write& other) {
-        if (this != &other) *this = copy_on_write(other);
-        return *this;
-    }
-
-    copy_on_write& operator=(copy_on_write&& other) noexcept {
-        release(std::exchange(node_, nullptr));
-        node_ = std::exchange(other.node_, nullptr);
-        return *this;
-    }
-    ~copy_on_write() { release(node_); }
-
-    [[nodiscard]] bool has_value() const noexcept { return node_ != nullptr; }
-
-    [[nodiscard]] copy_on_write share() const noexcept {
-        node_->owners.fetch_add(1, std::memory_order_relaxed);
-        copy_on_write other;
-        other.node_ = node_;
-        return other;
-    }
-
-    [[nodiscard]] bool is_shared() const noexcept {
-        return has_value() && node_->owners.load(std::memory_order_acquire) != 1;
-    }
-    [[nodiscard]] bool shares_with(const copy_on_write& other) const noexcept {
-        return has_value() && node_ == other.node_;
-    }
-
-    [[nodiscard]] const T& read() const noexcept { return node_->value; }
-
-    [[nodiscard]] T& edit() {
-        if (is_shared()) *this = copy_on_write(*this);
-        return node_->value;
-    }
-
-    friend bool operator==(const copy_on_write& a, const copy_on_write& b) {
-        return a.node_ == b.node_ || (a.has_value() && b.has_value() && a.read() == b.read());
-    }
-
-private:
-    struct node {
-        T value;
-        std::atomic<std::size_t> owners = 1;
-    };
-
-    static void release(node* n) noexcept {
-        if (n != nullptr && n->owners.fetch_sub(1, std::memory_order_acq_rel) == 1) destroy(n);
-    }
-
-    [[gnu::noinline]] static void destroy(node* n) noexcept { delete n; }
-
-    node* node_ = nullptr;
-};
-
-}
 
 // <coterie/causality/causal_context.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -3415,14 +3664,12 @@ public:
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
         const auto& [seen, ranges] = read();
         if (d.counter <= seen.at(d.replica)) return d.counter != 0;
-        if (ranges.empty()) return false;
-        const auto after = first_after(d.replica, d.counter);
-        return after != ranges.begin() && holds(*(after - 1), d);
+        return !ranges.empty() && is_in_cloud(d.replica, d.counter, d.counter);
     }
 
     void insert(const dot<Replica>& d) { insert_range(range{d.replica, d.counter, d.counter}); }
 
-    void insert_range(const range& r);
+    void insert_range(const range& r) { add(r); }
 
     void insert_all(std::vector<dot<Replica>> events);
 
@@ -3436,18 +3683,26 @@ public:
 
     [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return read().seen; }
 
-    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud; }
+    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud.expose(); }
 
     [[nodiscard]] std::span<const range> cloud_of(const Replica& r) const {
-        if (cloud().empty()) return {};
-        return {first_after(r, 0), first_after(r, max_counter)};
+        const auto by_replica = [](const range& a, const range& b) {
+            return a.replica < b.replica;
+        };
+        const auto [first, end] =
+            std::equal_range(cloud().begin(), cloud().end(), range{r}, by_replica);
+        return {first, end};
     }
 
     [[nodiscard]] bool has_just(const Replica& r, std::uint64_t last) const {
-        return contiguous().at(r) == last && cloud_of(r).empty();
+        return contiguous().at(r) == last && read().cloud.last_of(r) == 0;
     }
 
-    [[nodiscard]] bool empty() const noexcept { return contiguous().empty() && cloud().empty(); }
+    [[nodiscard]] bool empty() const noexcept { return range_count() == 0; }
+
+    [[nodiscard]] std::size_t range_count() const noexcept {
+        return contiguous().size() + read().cloud.size();
+    }
 
     template <class F>
     void for_each_range(F&& f) const;
@@ -3459,7 +3714,7 @@ public:
     void forget(const Replica& r) {
         auto& [seen, ranges] = edit();
         seen.forget(r);
-        std::erase_if(ranges, [&r](const range& x) { return x.replica == r; });
+        ranges.take_run(r, max_counter);
     }
 
     friend std::partial_ordering operator<=>(const causal_context& a, const causal_context& b) {
@@ -3468,7 +3723,7 @@ public:
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
     friend bool operator==(const causal_context& a, const causal_context& b) {
-        return a.contiguous() == b.contiguous() && a.cloud() == b.cloud();
+        return a.contiguous() == b.contiguous() && a.read().cloud == b.read().cloud;
     }
 
 private:
@@ -3477,7 +3732,7 @@ private:
 
     struct parts {
         version_vector<Replica> seen;
-        std::vector<range> cloud;
+        detail::dot_cloud<range> cloud;
     };
 
     [[nodiscard]] const parts& read() const noexcept {
@@ -3486,32 +3741,37 @@ private:
     [[nodiscard]] parts& edit() { return shared_.has_value() ? edit_shared() : own_; }
     [[nodiscard, gnu::noinline]] parts& edit_shared() { return shared_.edit(); }
 
-    static bool holds(const range& x, const dot<Replica>& d) {
-        return x.replica == d.replica && x.first <= d.counter && d.counter <= x.last;
-    }
-
-    [[nodiscard]] auto first_after(const Replica& r, std::uint64_t counter) const {
-        return std::upper_bound(cloud().begin(), cloud().end(), counter,
-                                [&r](std::uint64_t c, const range& x) {
-                                    return r == x.replica ? c < x.first : r < x.replica;
-                                });
+    [[nodiscard, gnu::noinline]] bool is_in_cloud(const Replica& r, std::uint64_t first,
+                                                  std::uint64_t last) const {
+        const auto found = read().cloud.from(r, last);
+        return found.is_of(r) && found->first <= first;
     }
 
     [[nodiscard]] std::uint64_t last_of(const Replica& r) const {
         const auto& [seen, ranges] = read();
-        if (ranges.empty()) return seen.at(r);
-        const auto after = first_after(r, max_counter);
-        if (after != ranges.begin() && (after - 1)->replica == r) return (after - 1)->last;
-        return seen.at(r);
+        return ranges.empty() ? seen.at(r) : std::max(seen.at(r), ranges.last_of(r));
     }
 
-    [[gnu::noinline]] void join_cloud(const range& r, std::uint64_t seen);
+    [[gnu::flatten]] bool add(const range& r);
 
     parts own_;
     coterie::detail::copy_on_write<parts> shared_;
 };
 
 struct detail::context_access {
+    template <class Replica>
+    static const auto& cloud(const causal_context<Replica>& context) {
+        return context.read().cloud;
+    }
+
+    template <class Replica>
+    static bool add_if_one_new(causal_context<Replica>& context,
+                               const causal_context<Replica>& other) {
+        const auto& [seen, ranges] = other.read();
+        if (!seen.empty() || ranges.size() != 1) return false;
+        const dot_range<Replica>& only = *ranges.begin().at;
+        return only.first == only.last && context.add(only);
+    }
 
     template <class Replica>
     static void prepare_to_share(causal_context<Replica>& context) {
@@ -3521,11 +3781,13 @@ struct detail::context_access {
     }
 
     template <class Replica>
-    [[nodiscard]] static causal_context<Replica> share(const causal_context<Replica>& context) {
-        if (!context.shared_.has_value()) return context;
-        causal_context<Replica> same;
-        same.shared_ = context.shared_.share();
-        return same;
+    static void share(const causal_context<Replica>& context, causal_context<Replica>& same) {
+        if (context.shared_.has_value()) {
+            same.shared_ = context.shared_.share();
+        } else {
+            same.own_.seen = context.own_.seen;
+            if (!context.own_.cloud.empty()) same.own_.cloud = context.own_.cloud;
+        }
     }
 
 private:
@@ -3536,43 +3798,17 @@ private:
 };
 
 template <replica_name Replica>
-void causal_context<Replica>::insert_range(const range& r) {
+bool causal_context<Replica>::add(const range& r) {
     COTERIE_ASSERT(r.first >= 1 && r.first <= r.last && r.last <= max_counter);
     parts& events = edit();
     const std::uint64_t seen = events.seen.at(r.replica);
-    if (r.last <= seen) return;
-    if (!events.cloud.empty()) return join_cloud(r, seen);
-    if (r.first <= seen + 1) return events.seen.raise(r.replica, r.last);
-    events.cloud.reserve(2);
-    events.cloud.push_back(r);
-}
+    if (r.last <= seen) return false;
+    if (r.first > seen + 1) return events.cloud.insert(r);
 
-template <replica_name Replica>
-void causal_context<Replica>::join_cloud(const range& r, std::uint64_t seen) {
-    parts& events = edit();
-    range grown{r.replica, std::max(r.first, seen + 1), r.last};
-
-    auto begin = first_after(grown.replica, grown.first);
-    if (begin != events.cloud.begin() && (begin - 1)->replica == grown.replica &&
-        (begin - 1)->last + 1 >= grown.first) {
-        --begin;
-        grown.first = begin->first;
-    }
-    auto end = begin;
-    while (end != events.cloud.end() && end->replica == grown.replica &&
-           end->first <= grown.last + 1) {
-        grown.last = std::max(grown.last, end->last);
-        ++end;
-    }
-    if (grown.first == seen + 1) {
-        events.seen.raise(grown.replica, grown.last);
-        events.cloud.erase(begin, end);
-    } else if (begin == end) {
-        events.cloud.insert(begin, grown);
-    } else {
-        const auto at = events.cloud.erase(begin + 1, end) - 1;
-        *at = grown;
-    }
+    events.seen.raise(r.replica, r.last);
+    if (!events.cloud.empty())
+        events.seen.raise(r.replica, events.cloud.take_run(r.replica, r.last));
+    return true;
 }
 
 template <replica_name Replica>
@@ -3582,11 +3818,11 @@ void causal_context<Replica>::for_each_range(F&& f) const {
     auto beyond = events.cloud.begin();
     for (std::size_t i = 0; i < events.seen.size(); ++i) {
         const Replica& r = events.seen.replicas()[i];
-        while (beyond != events.cloud.end() && beyond->replica < r) f(*beyond++);
+        for (; beyond.is_valid() && beyond->replica < r; beyond.next()) f(*beyond.at);
         f(range{r, 1, events.seen.counters()[i]});
     }
 
-    while (beyond != events.cloud.end()) f(*beyond++);
+    for (; beyond.is_valid(); beyond.next()) f(*beyond.at);
 }
 
 template <replica_name Replica>
@@ -3615,20 +3851,24 @@ void causal_context<Replica>::insert_all(std::vector<dot<Replica>> events) {
 template <replica_name Replica>
 void causal_context<Replica>::merge(const causal_context& other) {
     parts& events = edit();
-    if (events.cloud.empty() && other.cloud().empty()) return events.seen.merge(other.contiguous());
-    if (other.contiguous().size() + other.cloud().size() <= 8) {
-        other.for_each_range([this](const range& r) { insert_range(r); });
-        return;
-    }
-    events.seen.merge(other.contiguous());
+    const parts& theirs = other.read();
+    if (events.cloud.empty() && theirs.cloud.empty()) return events.seen.merge(theirs.seen);
+    if (&theirs == &events) return;
 
-    std::vector<range> ranges(events.cloud.size() + other.cloud().size());
-    std::merge(events.cloud.begin(), events.cloud.end(), other.cloud().begin(), other.cloud().end(),
-               ranges.begin(), [](const range& a, const range& b) {
-                   return a.replica == b.replica ? a.first < b.first : a.replica < b.replica;
-               });
-    events.cloud.clear();
-    for (const range& r : ranges) insert_range(r);
+    constexpr std::size_t few = 8;
+    if ((events.cloud.is_exposed() ? other.range_count() : theirs.seen.size()) <= few)
+        return other.for_each_range([this](const range& r) { insert_range(r); });
+    events.seen.merge(theirs.seen);
+
+    const auto before = std::exchange(events.cloud, {});
+    auto own = before.begin();
+    for (auto added = theirs.cloud.begin(); added.is_valid(); added.next()) {
+        const dot<Replica> start{added->replica, added->first};
+        for (; own.is_valid() && dot<Replica>{own->replica, own->first} < start; own.next())
+            insert_range(*own.at);
+        insert_range(*added.at);
+    }
+    for (; own.is_valid(); own.next()) insert_range(*own.at);
 }
 
 template <replica_name Replica>
@@ -3638,9 +3878,7 @@ bool causal_context<Replica>::includes(const causal_context& other) const {
     other.for_each_range([&](const range& r) {
         if (!all || r.last <= events.seen.at(r.replica)) return;
 
-        const auto after = first_after(r.replica, r.first);
-        all = after != events.cloud.begin() && (after - 1)->replica == r.replica &&
-              r.last <= (after - 1)->last;
+        all = is_in_cloud(r.replica, r.first, r.last);
     });
     return all;
 }
@@ -3650,11 +3888,8 @@ causal_context<Replica> causal_context<Replica>::without(const causal_context& o
     causal_context rest;
     for_each_range([&](const range& r) {
         std::uint64_t next = std::max(r.first, other.contiguous().at(r.replica) + 1);
-        auto at = other.first_after(r.replica, next);
-        if (at != other.cloud().begin()) --at;
-        for (; next <= r.last && at != other.cloud().end() && !(r.replica < at->replica); ++at) {
-            if (at->replica < r.replica || at->last < next) continue;
-            if (at->first > r.last) break;
+        auto at = other.read().cloud.from(r.replica, next);
+        for (; at.is_of(r.replica) && at->first <= r.last; at.next()) {
             if (next < at->first) rest.insert_range(range{r.replica, next, at->first - 1});
             next = at->last + 1;
         }
@@ -3672,9 +3907,10 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
 
     static void encode(writer& w, const context& c) {
         encode_to(w, c.contiguous());
-        w.varint(c.cloud().size());
+        w.varint(c.read().cloud.size());
         const range* before = nullptr;
-        for (const range& r : c.cloud()) {
+        for (auto ranges = c.read().cloud.begin(); ranges.is_valid(); ranges.next()) {
+            const range& r = *ranges.at;
             const bool goes_on = before != nullptr && before->replica == r.replica;
             encode_to(w, r.replica);
             w.varint(r.first - (goes_on ? before->last : c.contiguous().at(r.replica)));
@@ -3685,17 +3921,25 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
 
     static expected<context, decode_error> decode(reader& r) {
         expected<context, decode_error> result;
-        auto& c = result->own_;
+        decode_into(r, *result);
+        if (!r.ok()) result = unexpected(r.error());
+        return result;
+    }
+
+    static void decode_into(reader& r, context& into) {
+        auto& c = into.edit();
         c.seen = r.value<causality::version_vector<Replica>>();
         const std::size_t size = r.count(2);
-        c.cloud.reserve(r.reservable(size, sizeof(range)));
+        if (size == 0 && c.cloud.empty()) return;
+        std::vector<range> cloud;
+        cloud.reserve(r.reservable(size, sizeof(range)));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto replica = r.value<Replica>();
-            const bool goes_on = !c.cloud.empty() && c.cloud.back().replica == replica;
-            if (r.ok() && !c.cloud.empty() && replica < c.cloud.back().replica) {
+            const bool goes_on = !cloud.empty() && cloud.back().replica == replica;
+            if (r.ok() && !cloud.empty() && replica < cloud.back().replica) {
                 r.fail(decode_errc::invalid_value);
             }
-            const std::uint64_t before = goes_on ? c.cloud.back().last : c.seen.at(replica);
+            const std::uint64_t before = goes_on ? cloud.back().last : c.seen.at(replica);
             const std::uint64_t distance = r.varint();
             if (r.ok() && distance < 2) r.fail(decode_errc::invalid_value);
             if (r.ok() && distance > causality::max_counter - before)
@@ -3704,10 +3948,9 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
             if (!r.ok()) break;
             if (more > causality::max_counter - before - distance)
                 r.fail(decode_errc::limit_exceeded);
-            c.cloud.push_back({std::move(replica), before + distance, before + distance + more});
+            cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
-        if (!r.ok()) result = unexpected(r.error());
-        return result;
+        c.cloud = decltype(c.cloud)(std::move(cloud));
     }
 };
 
@@ -3762,7 +4005,6 @@ struct clock_error {
 };
 
 }
-#include <iterator>
 
 // <coterie/core/detail/same_value.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -3925,10 +4167,12 @@ private:
         if (news.empty()) return;
         std::vector<server> all;
         all.reserve(servers_.size() + news.size());
+
         std::merge(std::make_move_iterator(servers_.begin()),
                    std::make_move_iterator(servers_.end()), std::make_move_iterator(news.begin()),
                    std::make_move_iterator(news.end()), std::back_inserter(all),
                    [](const server& a, const server& b) { return a.replica < b.replica; });
+
         servers_ = std::move(all);
     }
 
@@ -7763,7 +8007,9 @@ private:
     };
 
     [[nodiscard]] std::size_t index_of(std::uint64_t number) const noexcept {
-        const auto found = std::ranges::lower_bound(entries_, number, {}, &entry::number);
+        const auto found =
+            std::partition_point(entries_.begin(), entries_.end(),
+                                 [number](const entry& e) { return e.number < number; });
         return std::max(forgotten_, static_cast<std::size_t>(found - entries_.begin()));
     }
 
@@ -7918,8 +8164,8 @@ struct sync_peer {
 
         if (m.up_to <= m.since || early.size() == most) return;
         auto place = early.end();
-        while (place != early.begin() && std::prev(place)->since > m.since) --place;
-        if (place != early.begin() && std::prev(place)->up_to >= m.up_to) return;
+        while (place != early.begin() && (place - 1)->since > m.since) --place;
+        if (place != early.begin() && (place - 1)->up_to >= m.up_to) return;
         early.insert(place, {m.since, m.up_to, *m.delta});
     }
 };
@@ -9380,6 +9626,14 @@ inline constexpr held_reader value_in{};
 
 }
 
+// <coterie/crdt/detail/assigns_whole.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <class T>
+concept assigns_whole = std::is_nothrow_copy_assignable_v<T> || std::same_as<T, std::string>;
+
+}
+
 // <coterie/crdt/detail/total_order.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -9538,8 +9792,10 @@ public:
 
     void merge(const Derived& other) {
         if (other <= static_cast<const Derived&>(*this)) return;
-        auto copy = other.best_;
-        best_ = std::move(copy);
+        if constexpr (assigns_whole<T>)
+            best_ = other.best_;
+        else
+            best_ = decltype(best_)(other.best_);
     }
 
     [[nodiscard]] Derived delta_since(const Derived& other) const {
@@ -10354,20 +10610,20 @@ struct transaction_for<Struct> {
         return ::coterie::crdt::detail::are_fields_equal(*this, coterie_other);                    \
     }
 
-// <coterie/crdt/detail/count_leading.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+// <coterie/core/detail/scope_exit.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-template <class Array, class Property>
-std::size_t count_leading(const Array& elements, Property has_it) {
-    std::size_t first = 0;
-    for (std::size_t size = elements.size(); size != 0;) {
-        const std::size_t half = size / 2;
-        const bool goes_on = has_it(elements[first + half]);
-        first += goes_on ? half + 1 : 0;
-        size = goes_on ? size - half - 1 : half;
-    }
-    return first;
-}
+template <class F>
+class scope_exit {
+public:
+    explicit scope_exit(F f) noexcept : f_(f) {}
+    scope_exit(const scope_exit&) = delete;
+    scope_exit& operator=(const scope_exit&) = delete;
+    ~scope_exit() { f_(); }
+
+private:
+    F f_;
+};
 
 }
 
@@ -10376,6 +10632,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 using coterie::detail::boxed;
 using coterie::detail::copy_on_write;
+using coterie::detail::count_leading;
 using coterie::detail::held;
 using coterie::detail::is_less_value;
 using coterie::detail::is_same_value;
@@ -10790,23 +11047,18 @@ template <replica_name Replica>
 class known_events {
 public:
 
-    [[nodiscard]] bool find(const causal_context<Replica>& mine,
-                            const causal_context<Replica>& theirs) {
+    [[nodiscard, gnu::flatten]] bool find(const causal_context<Replica>& mine,
+                                          const causal_context<Replica>& theirs) {
+        if (theirs.range_count() > most) return false;
         std::uint64_t count = 0;
-        for (const std::uint64_t n : theirs.contiguous().counters()) {
-            count += n;
-            if (count > most) return false;
-        }
-        for (const dot_range<Replica>& r : theirs.cloud()) {
-            count += r.last - r.first + 1;
-            if (count > most) return false;
-        }
         theirs.for_each_range([&](const dot_range<Replica>& r) {
+            if (count <= most) count += r.last - r.first + 1;
+            if (count > most) return;
             for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
                 if (mine.contains(d)) dots_.push_back(d);
             }
         });
-        return true;
+        return count <= most;
     }
 
     [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
@@ -10837,7 +11089,7 @@ concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
 template <class Rows, class From, replica_name Replica>
 void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& events,
                   std::vector<dot<Replica>>& dots) {
-    if (events.contiguous().size() + events.cloud().size() > rows.size()) {
+    if (events.range_count() > rows.size()) {
         for (const auto& x : rows) {
             if (events.contains(x.at)) dots.push_back(x.at);
         }
@@ -11152,10 +11404,19 @@ public:
 
     void merge(const Store& other, const context_type& theirs) {
         (void)store();
-        half_merged work{*this, theirs};
-        join(other, theirs);
-        work.is_complete = true;
-        context.merge(theirs);
+
+        const bool has_added_event =
+            !looks_for_events && causality::detail::context_access::add_if_one_new(context, theirs);
+        bool is_complete = false;
+        const coterie::detail::scope_exit undo([&] {
+            if (!is_complete) undo_merge(theirs, has_added_event);
+        });
+        if (has_added_event)
+            store().merge_delta(other, known_events<Replica>());
+        else
+            join(other, theirs);
+        is_complete = true;
+        if (!has_added_event) context.merge(theirs);
         prepare_to_share_context();
     }
 
@@ -11190,8 +11451,7 @@ private:
 
     [[nodiscard]] bool is_small(const Store& other, const context_type& theirs) const {
         constexpr std::size_t times = 16, any = static_cast<std::size_t>(-1);
-        const std::size_t size =
-            theirs.contiguous().size() + theirs.cloud().size() + other.rows_up_to(any);
+        const std::size_t size = theirs.range_count() + other.rows_up_to(any);
         return size < store().rows_up_to(times * size + times) / times;
     }
     [[nodiscard]] bool is_small(const causal_state& other) const {
@@ -11245,17 +11505,10 @@ private:
         return known;
     }
 
-    struct half_merged {
-        half_merged(causal_state& s, const context_type& c) noexcept : state(s), theirs(c) {}
-        half_merged(const half_merged&) = delete;
-        half_merged& operator=(const half_merged&) = delete;
-        ~half_merged() {
-            if (!is_complete) state.store().put_back({}, theirs.without(state.context));
-        }
-        causal_state& state;
-        const context_type& theirs;
-        bool is_complete = false;
-    };
+    [[gnu::noinline]] void undo_merge(const context_type& theirs, bool has_added_event) {
+        if (has_added_event) context = context.without(theirs);
+        store().put_back({}, theirs.without(context));
+    }
 
     Store own_;
     copy_on_write<Store> shared_;
@@ -11714,7 +11967,7 @@ template <causal Value, class... How>
 expected<Value, decode_error> decode_causal(reader& r, const How&... how) {
     expected<Value, decode_error> value;
     auto& state = causal_access::state(*value);
-    state.context = r.value<typename Value::context_type>();
+    codec<typename Value::context_type>::decode_into(r, state.context);
     if constexpr (requires { state.store().decode_here(r, state.context); }) {
         if (r.ok()) state.store().decode_here(r, state.context);
     } else if (r.ok()) {
@@ -12167,6 +12420,7 @@ public:
     [[nodiscard]] std::vector<T> elements() const {
         std::vector<T> all;
         std::set_difference(added_.begin(), added_.end(), removed_.begin(), removed_.end(),
+
                             std::back_inserter(all), detail::is_less_value<T>);
         return all;
     }
@@ -12614,8 +12868,17 @@ public:
 
     void merge(const lww_register& other) {
         if (!is_before(other)) return;
-        auto copy = other.last_;
-        last_ = std::move(copy);
+        if constexpr (detail::assigns_whole<T> &&
+                      std::is_nothrow_copy_assignable_v<std::tuple<Timestamp, Replica>>) {
+            if (last_.has_value()) {
+
+                std::get<2>(*last_) = std::get<2>(*other.last_);
+                std::get<1>(*last_) = std::get<1>(*other.last_);
+                std::get<0>(*last_) = std::get<0>(*other.last_);
+                return;
+            }
+        }
+        last_ = last_type(other.last_);
     }
 
     [[nodiscard]] lww_register delta_since(const lww_register& other) const {
@@ -12834,7 +13097,7 @@ template <shareable Value>
 struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
 
-    copy_on_write<Value> carried;
+    coterie::detail::copy_on_write<Value> carried;
 
     void carry(Value counter) {
         if (!(counter == Value())) carried = copy_on_write<Value>(std::move(counter));
@@ -13172,7 +13435,7 @@ public:
         for (const row& e : entries_) read(*e).for_each_dot(f);
     }
 
-    [[nodiscard]] const entry* find_entry(const Key& key) const {
+    [[nodiscard, gnu::flatten]] const entry* find_entry(const Key& key) const {
         const row* const e = entries_.find(key);
         return e == nullptr ? nullptr : &**e;
     }
@@ -13290,7 +13553,10 @@ public:
         };
         {
             const Store none;
-            no_empty_store clean(*this);
+            bool may_have_empty = true;
+            const coterie::detail::scope_exit clean([&] {
+                if (may_have_empty) erase_empty();
+            });
             bool is_any_empty = false;
             entries_.for_each_mutable([&](row& e) {
                 const Store* beside = &none;
@@ -13305,7 +13571,7 @@ public:
                 edit(*e).merge(mine, *beside, theirs);
                 is_any_empty = is_any_empty || read(*e).is_empty();
             });
-            clean.is_needed = is_any_empty;
+            may_have_empty = is_any_empty;
         }
         while (at != other.entries_.end()) add_next();
         entries_.join(std::move(news));
@@ -13587,17 +13853,6 @@ private:
         }
     }
 
-    struct no_empty_store {
-        explicit no_empty_store(keyed_stores& s) noexcept : stores(s) {}
-        no_empty_store(const no_empty_store&) = delete;
-        no_empty_store& operator=(const no_empty_store&) = delete;
-        ~no_empty_store() {
-            if (is_needed) stores.erase_empty();
-        }
-        keyed_stores& stores;
-        bool is_needed = true;
-    };
-
     void erase_empty() {
         entries_.erase_if([](const row& e) { return read(*e).is_empty(); });
     }
@@ -13711,8 +13966,8 @@ public:
         Value empty;
         if constexpr (detail::causal<Value>) {
 
-            detail::causal_access::state(empty).context =
-                causality::detail::context_access::share(this->state_.context);
+            auto& context = detail::causal_access::state(empty).context;
+            causality::detail::context_access::share(this->state_.context, context);
         }
         return empty;
     }
@@ -13780,7 +14035,7 @@ private:
             state.store() = store;
         }
         if (with_whole_context) {
-            state.context = causality::detail::context_access::share(this->state_.context);
+            causality::detail::context_access::share(this->state_.context, state.context);
         } else {
             state.context = this->dots_of(store);
         }
@@ -14186,7 +14441,8 @@ public:
         return n + popcount(words_[slot / 64] & below);
     }
 
-    [[nodiscard]] constexpr bool any_from(std::size_t slot) const noexcept {
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] constexpr bool any_from(
+        std::size_t slot) const noexcept {
         std::uint64_t all = 0;
 #pragma GCC unroll 8
         for (std::size_t w = word_count - 1; w > 0; --w) {
@@ -14195,11 +14451,6 @@ public:
         }
         all |= words_[slot / 64] >> slot % 64;
         return all != 0;
-    }
-
-    constexpr void reset_before(std::size_t slot) noexcept {
-        for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
-        words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
     }
 
     [[nodiscard]] constexpr std::size_t last() const noexcept {
@@ -14414,56 +14665,63 @@ template <replica_name Replica>
 class seen_of {
 public:
     seen_of(const causal_context<Replica>& context, const Replica& r)
-        : contiguous_(context.contiguous().at(r)), cloud_(context.cloud_of(r)) {}
+        : seen_of(context, r, context.contiguous().at(r)) {}
+
+    seen_of(const causal_context<Replica>& context, const Replica& r, std::uint64_t contiguous)
+        : contiguous_(contiguous),
+          replica_(r),
+          cloud_(causality::detail::context_access::cloud(context)) {}
 
     [[nodiscard]] block_mask block(std::uint64_t number) const noexcept {
         if (contiguous_ >= (number + 1) * block_dots) return ~block_mask{};
         block_mask mask = slots_between(number, 1, contiguous_);
         const std::uint64_t begin = counter_of(number, 0);
-        for (auto range = first_from(begin);
-             range != cloud_.end() && range->first < begin + block_dots; ++range) {
+        for (auto range = cloud_.from(replica_, begin);
+             range.is_of(replica_) && range->first < begin + block_dots; range.next()) {
             mask = mask | slots_between(number, range->first, range->last);
         }
         return mask;
     }
 
-    void remove_from(std::uint64_t number, block_mask& mask) const noexcept {
-        if (number < first_gap() || !cloud_.empty()) {
-            mask = mask & ~block(number);
-        } else if (number == first_gap()) {
-            mask.reset_before(static_cast<std::size_t>(contiguous_ % block_dots));
-        }
+    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& slots) const noexcept {
+        return number > first_gap() || slots.any_from(slot_of(contiguous_ + 1));
     }
 
-    [[nodiscard]] bool is_nothing() const noexcept { return contiguous_ == 0 && cloud_.empty(); }
+    [[nodiscard]] bool is_nothing() const noexcept {
+        return contiguous_ == 0 && !cloud_.from(replica_, 0).is_of(replica_);
+    }
 
     [[nodiscard]] bool includes(std::uint64_t first, std::uint64_t last) const noexcept {
         if (last <= contiguous_) return true;
-        const auto range = first_from(last);
-        return range != cloud_.end() && range->first <= first;
+        const auto range = cloud_.from(replica_, last);
+        return range.is_of(replica_) && range->first <= first;
     }
 
     [[nodiscard]] std::uint64_t first_gap() const noexcept { return contiguous_ / block_dots; }
 
-    [[nodiscard]] std::uint64_t next_block(std::uint64_t number) const noexcept {
-        const std::uint64_t begin = counter_of(number, 0);
-        if (begin <= contiguous_) return number;
-        const auto range = first_from(begin);
-        if (range == cloud_.end()) return no_block;
-        return std::max(number, block_number(range->first));
-    }
-    static constexpr std::uint64_t no_block = ~std::uint64_t{0};
-
 private:
-
-    [[nodiscard]] auto first_from(std::uint64_t counter) const noexcept {
-        return std::lower_bound(
-            cloud_.begin(), cloud_.end(), counter,
-            [](const dot_range<Replica>& r, std::uint64_t c) { return r.last < c; });
-    }
-
     std::uint64_t contiguous_;
-    std::span<const dot_range<Replica>> cloud_;
+    const Replica& replica_;
+    const causality::detail::dot_cloud<dot_range<Replica>>& cloud_;
+};
+
+template <replica_name Replica>
+struct replica_walk {
+    const causal_context<Replica>& context;
+    const causality::version_vector<Replica>& seen = context.contiguous();
+    std::size_t at = 0;
+
+    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] seen_of<Replica> seek(const Replica& r) {
+        const auto& names = seen.replicas();
+        for (int steps = 0; at < names.size(); ++steps) {
+            if (names[at] == r) return {context, r, seen.counters()[at]};
+            if (r < names[at]) break;
+            at = steps < 4 ? at + 1
+                           : coterie::detail::count_leading(
+                                 names, [&r](const Replica& x) { return x < r; });
+        }
+        return {context, r, 0};
+    }
 };
 
 }
@@ -14569,7 +14827,7 @@ public:
     template <class F>
     void append(const Replica& r, std::uint64_t number, const block_mask& alive, F&& next) {
         order_.push_back(static_cast<std::uint32_t>(blocks_.size()));
-        reserve_block();
+        reserve_blocks(blocks_.size() + 1);
         rows_ += blocks_.emplace_back(r, number).dots.fill(alive, next);
     }
 
@@ -14621,11 +14879,14 @@ public:
     std::size_t add_since(const causal_context<Replica>& mine, const dot_columns& other) {
         const std::size_t before = rows_;
         block_array fresh;
+        const std::uint32_t* own = order_.begin();
         other.for_each_block_since(mine, [&](std::uint32_t theirs, const block_mask& unseen) {
             const block& from = other.blocks_[theirs];
-            if (const std::uint32_t* const own = find_block(from.replica, from.number)) {
+            own = seek(own, from.replica, from.number);
+            if (is_at(own, from)) {
                 dot_block<T>& dots = blocks_[*own].dots;
-                const row_counter counted(dots, rows_);
+                rows_ -= dots.values().size();
+                const coterie::detail::scope_exit count([&] { rows_ += dots.values().size(); });
                 dots.add(unseen & ~dots.alive(), from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
@@ -14649,10 +14910,10 @@ public:
 
     template <class F>
     void for_each_column(F&& f) const {
-        for (column rest = all(); !rest.empty();) {
-            const column first = leading(rest, blocks_[rest.front()].replica);
-            rest = rest.subspan(first.size());
-            f(first);
+        for (const std::uint32_t* first = order_.begin(); first != order_.end();) {
+            const std::uint32_t* const end =
+                seek(first, blocks_[*first].replica, ~std::uint64_t{0});
+            f(column(std::exchange(first, end), end));
         }
     }
     [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
@@ -14746,16 +15007,6 @@ private:
 
     static constexpr std::size_t few_blocks = 4;
 
-    struct row_counter {
-        row_counter(const dot_block<T>& d, coterie::detail::content_count& r) noexcept
-            : dots(d), rows(r -= d.values().size()) {}
-        row_counter(const row_counter&) = delete;
-        row_counter& operator=(const row_counter&) = delete;
-        ~row_counter() { rows += dots.values().size(); }
-        const dot_block<T>& dots;
-        coterie::detail::content_count& rows;
-    };
-
     static constexpr row row_at(std::uint32_t ordinal, std::size_t slot) noexcept {
         return ordinal * block_dots + slot;
     }
@@ -14788,13 +15039,12 @@ private:
         return false;
     }
 
-    [[nodiscard]] column all() const noexcept { return {order_.data(), order_.size()}; }
-
     [[nodiscard, gnu::noinline]] const std::uint32_t* place_of(const Replica& r,
                                                                std::uint64_t number) const {
-        return std::partition_point(order_.begin(), order_.end(), [&](std::uint32_t ordinal) {
-            return is_before(blocks_[ordinal], r, number);
-        });
+        return order_.begin() +
+               coterie::detail::count_leading_branchless(order_, [&](std::uint32_t ordinal) {
+                   return is_before(blocks_[ordinal], r, number);
+               });
     }
 
     [[nodiscard]] const std::uint32_t* find_block(const Replica& r, std::uint64_t number) const {
@@ -14808,100 +15058,65 @@ private:
         return at != order_.end() && is_block(blocks_[*at], r, number) ? at : nullptr;
     }
 
-    [[nodiscard]] column leading(column blocks, const Replica& r) const {
-        return {blocks.begin(),
-                std::partition_point(blocks.begin(), blocks.end(), [&](std::uint32_t ordinal) {
-                    return blocks_[ordinal].replica == r;
-                })};
-    }
-    [[nodiscard]] column column_of(const Replica& r) const {
-        return leading({place_of(r, 0), order_.end()}, r);
+    [[nodiscard, gnu::flatten]] const std::uint32_t* seek(const std::uint32_t* from,
+                                                          const Replica& r,
+                                                          std::uint64_t number) const {
+        for (std::size_t i = 0; i < few_blocks; ++i, ++from)
+            if (from == order_.end() || !is_before(blocks_[*from], r, number)) return from;
+        return place_of(r, number);
     }
 
-    [[nodiscard]] column from(column c, std::uint64_t number) const {
-        if (c.empty() || blocks_[c.front()].number >= number) return c;
-        return {std::partition_point(
-                    c.begin() + 1, c.end(),
-                    [&](std::uint32_t ordinal) { return blocks_[ordinal].number < number; }),
-                c.end()};
+    [[nodiscard]] bool is_at(const std::uint32_t* at, const block& b) const {
+        return at != order_.end() && is_block(blocks_[*at], b.replica, b.number);
     }
 
     template <class F>
     void for_each_block_since(const causal_context<Replica>& context, F&& f) const {
-        for (column rest = all(); !rest.empty();) {
-            const block& b = blocks_[rest.front()];
-            const seen_of<Replica> seen(context, b.replica);
+        replica_walk<Replica> replicas{context};
+        for (const std::uint32_t* at = order_.begin(); at != order_.end();) {
+            const block& b = blocks_[*at];
+            const seen_of<Replica> seen = replicas.seek(b.replica);
             if (b.number < seen.first_gap()) {
-                rest = {place_of(b.replica, seen.first_gap()), order_.end()};
+                at = place_of(b.replica, seen.first_gap());
                 continue;
             }
-            block_mask unseen = b.dots.alive();
-            seen.remove_from(b.number, unseen);
-            if (unseen.any()) f(rest.front(), unseen);
-            rest = rest.subspan(1);
+            if (seen.may_lack(b.number, b.dots.alive())) {
+                const block_mask unseen =
+                    seen.is_nothing() ? b.dots.alive() : b.dots.alive() & ~seen.block(b.number);
+                if (unseen.any()) f(*at, unseen);
+            }
+            ++at;
         }
     }
 
     template <class F>
     void for_each_lost_block(const dot_columns& other, const causal_context<Replica>& theirs,
                              F&& f) const {
-        if (order_.size() <= few_blocks) {
-            for (const std::uint32_t ordinal : order_) {
-                const block& b = blocks_[ordinal];
-                const std::uint32_t* const beside = other.find_block(b.replica, b.number);
-                const block* const kept = beside == nullptr ? nullptr : &other.blocks_[*beside];
-                if (kept != nullptr && kept->dots.alive() == b.dots.alive()) continue;
-                const seen_of<Replica> seen(theirs, b.replica);
-                if (!seen.is_nothing()) report_lost(ordinal, kept, seen, f);
+        replica_walk<Replica> replicas{theirs};
+        const std::uint32_t* own = order_.begin();
+        const std::uint32_t* beside = other.order_.begin();
+        const auto visit_until = [&](const std::uint32_t* end) {
+            for (; own != end; ++own) {
+                const block& b = blocks_[*own];
+                if (!other.is_at(beside, b)) beside = other.seek(beside, b.replica, b.number);
+                const block* const kept =
+                    other.is_at(beside, b) ? &other.blocks_[*beside++] : nullptr;
+                if (kept == nullptr || kept->dots.alive() != b.dots.alive())
+                    report_lost(*own, kept, replicas.seek(b.replica), f);
             }
-            return;
-        }
-        const auto visit = [&](column own) { for_each_lost_in(own, other, theirs, f); };
+        };
 
-        if (theirs.contiguous().size() + theirs.cloud().size() >= order_.size() / 4)
-            return for_each_column(visit);
-        std::optional<Replica> before;
+        if (theirs.range_count() >= order_.size() / 4) return visit_until(order_.end());
         theirs.for_each_range([&](const dot_range<Replica>& range) {
-            if (before == range.replica) return;
-            before = range.replica;
-            if (const column own = column_of(range.replica); !own.empty()) visit(own);
+            own = seek(own, range.replica, block_number(range.first));
+            visit_until(seek(own, range.replica, block_number(range.last) + 1));
         });
-    }
-    template <class F>
-    void for_each_lost_in(column own, const dot_columns& other,
-                          const causal_context<Replica>& theirs, F& f) const {
-        const Replica& r = blocks_[own.front()].replica;
-        const seen_of<Replica> seen(theirs, r);
-        if (seen.is_nothing()) return;
-        for (column beside = other.column_of(r);;) {
-
-            std::size_t same = 0;
-            for (const std::size_t most = std::min(own.size(), beside.size()); same < most;
-                 ++same) {
-                const block &a = blocks_[own[same]], &b = other.blocks_[beside[same]];
-                if (a.number != b.number || !(a.dots.alive() == b.dots.alive())) break;
-            }
-            own = own.subspan(same);
-            if (own.empty()) return;
-            const block& b = blocks_[own.front()];
-            const std::uint64_t next = seen.next_block(b.number);
-            if (next == seen.no_block) return;
-            beside = other.from(beside.subspan(same), next);
-            if (next != b.number) {
-                own = from(own, next);
-                continue;
-            }
-            const bool is_beside =
-                !beside.empty() && other.blocks_[beside.front()].number == b.number;
-            report_lost(own.front(), is_beside ? &other.blocks_[beside.front()] : nullptr, seen, f);
-            own = own.subspan(1);
-            beside = beside.subspan(is_beside ? 1 : 0);
-        }
     }
 
     template <class F>
     void report_lost(std::uint32_t ordinal, const block* kept, const seen_of<Replica>& seen,
                      F& f) const {
+        if (seen.is_nothing()) return;
         const block& b = blocks_[ordinal];
         block_mask lost = kept == nullptr ? b.dots.alive() : b.dots.alive() & ~kept->dots.alive();
         if (!lost.any()) return;
@@ -14909,15 +15124,14 @@ private:
         if (lost.any()) f(ordinal, lost);
     }
 
-    void reserve_block() {
-        const std::size_t size = blocks_.size();
-        if (size == blocks_.capacity()) blocks_.reserve(size + 1 + size / 8);
+    void reserve_blocks(std::size_t count) {
+        if (count > blocks_.capacity()) blocks_.reserve(count + blocks_.size() / 8);
     }
 
     std::uint32_t acquire(block&& b) {
         rows_ += b.dots.values().size();
         if (free_ == 0) {
-            reserve_block();
+            reserve_blocks(blocks_.size() + 1);
             blocks_.push_back(std::move(b));
             return static_cast<std::uint32_t>(blocks_.size() - 1);
         }
@@ -14944,6 +15158,7 @@ private:
             for (block& b : fresh) link(std::move(b));
             return;
         }
+        reserve_blocks(order_.size() + fresh.size());
         decltype(order_) order;
         order.reserve(order_.size() + fresh.size());
         const std::uint32_t* own = order_.begin();
@@ -15257,7 +15472,7 @@ public:
         return std::min(rows(), most);
     }
 
-    [[nodiscard]] bool contains(const T& x) const {
+    [[nodiscard, gnu::flatten]] bool contains(const T& x) const {
         return index_.is_built() ? index_.find(hash(x), has(x)).has_value() : columns_.contains(x);
     }
 
@@ -15316,7 +15531,7 @@ public:
         }
     }
 
-    bool erase(const dot<Replica>& d) {
+    [[gnu::noinline]] bool erase(const dot<Replica>& d) {
         const std::optional<row> r = columns_.find(d);
         if (!r.has_value()) return false;
         remove_from_index(*r);
@@ -15356,7 +15571,7 @@ public:
         trim();
     }
 
-    bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
+    [[gnu::flatten]] bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
         if (!known.are_alive_in(*this)) return false;
         for (const dot<Replica>& d : known) {
             if (!other.is_alive(d)) erase(d);
@@ -15505,18 +15720,6 @@ private:
         const auto& operator()(const double_row& x) const noexcept { return x.key; }
     };
 
-    struct unindexed_row {
-        unindexed_row(dot_columns<T, Replica>& c, row r) noexcept : columns(c), at(r) {}
-        unindexed_row(const unindexed_row&) = delete;
-        unindexed_row& operator=(const unindexed_row&) = delete;
-        ~unindexed_row() {
-            if (!is_indexed) columns.erase(at);
-        }
-        dot_columns<T, Replica>& columns;
-        row at;
-        bool is_indexed = false;
-    };
-
     static constexpr std::size_t most_without_index =
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
 
@@ -15538,13 +15741,16 @@ private:
     }
     void insert_indexed(const dot<Replica>& d, held<T>&& x, std::uint64_t code) {
         const row r = columns_.insert(d, std::move(x));
-        unindexed_row added(columns_, r);
+        bool is_indexed = false;
+        const coterie::detail::scope_exit undo([&] {
+            if (!is_indexed) columns_.erase(r);
+        });
         if (index_.has_room(1)) {
             add_to_index(*this, r, code);
         } else {
             build_index();
         }
-        added.is_indexed = true;
+        is_indexed = true;
     }
 
     template <class F>
@@ -15610,7 +15816,7 @@ private:
         index_all();
     }
 
-    [[gnu::noinline]] void build_index() {
+    [[gnu::noinline, gnu::flatten]] void build_index() {
         dot_table built;
         built.index_.reset(std::max<std::size_t>(rows(), 4));
         add_to_index(built, [this](auto&& f) { columns_.for_each_row_in_memory(f); });
@@ -16432,8 +16638,10 @@ enum class text_level : std::uint8_t {
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
 [[nodiscard]] inline text_level best_text_level() noexcept {
+#ifndef __AVX2__
 
     if (!__builtin_cpu_supports("avx2")) return text_level::portable;
+#endif
     return __builtin_cpu_supports("avx512vbmi") && __builtin_cpu_supports("avx512vl")
                ? text_level::avx512_vbmi
                : text_level::avx2;
@@ -16461,29 +16669,20 @@ using u64x4 = vector<std::uint64_t, 32>::type;
 #define COTERIE_DETAIL_AVX2 [[gnu::target("avx2"), gnu::always_inline]] inline
 #define COTERIE_DETAIL_VBMI [[gnu::target(COTERIE_DETAIL_VBMI_TARGET), gnu::always_inline]] inline
 
-COTERIE_DETAIL_AVX2 u8x32 vpshufb(u8x32 table, u8x32 index) noexcept {
-    u8x32 out;
-    __asm__("vpshufb {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(table), "x"(index));
-    return out;
-}
+#define COTERIE_DETAIL_BINARY(target, name, operand, result)                    \
+    COTERIE_DETAIL_##target result name(operand a, operand b) noexcept {        \
+        result out;                                                             \
+        __asm__(#name " {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b)); \
+        return out;                                                             \
+    }
 
-COTERIE_DETAIL_AVX2 u16x16 vpmulhuw(u16x16 a, u16x16 b) noexcept {
-    u16x16 out;
-    __asm__("vpmulhuw {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b));
-    return out;
-}
+COTERIE_DETAIL_BINARY(AVX2, vpshufb, u8x32, u8x32)
 
-COTERIE_DETAIL_AVX2 u16x16 vpmaddubsw(u8x32 a, u8x32 b) noexcept {
-    u16x16 out;
-    __asm__("vpmaddubsw {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b));
-    return out;
-}
+COTERIE_DETAIL_BINARY(AVX2, vpmulhuw, u16x16, u16x16)
 
-COTERIE_DETAIL_AVX2 u64x4 vpmaddwd(u16x16 a, u16x16 b) noexcept {
-    u64x4 out;
-    __asm__("vpmaddwd {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(a), "x"(b));
-    return out;
-}
+COTERIE_DETAIL_BINARY(AVX2, vpmaddubsw, u8x32, u16x16)
+
+COTERIE_DETAIL_BINARY(AVX2, vpmaddwd, u16x16, u64x4)
 
 COTERIE_DETAIL_AVX2 u8x32 vpblendvb(u8x32 no, u8x32 yes, u8x32 condition) noexcept {
     u8x32 out;
@@ -16499,17 +16698,9 @@ COTERIE_DETAIL_AVX2 std::uint32_t vpmovmskb(u8x32 a) noexcept {
     return out;
 }
 
-COTERIE_DETAIL_VBMI u8x32 vpermb(u8x32 table, u8x32 index) noexcept {
-    u8x32 out;
-    __asm__("vpermb {%1, %2, %0|%0, %2, %1}" : "=x"(out) : "x"(table), "x"(index));
-    return out;
-}
+COTERIE_DETAIL_BINARY(VBMI, vpermb, u8x32, u8x32)
 
-COTERIE_DETAIL_VBMI u8x32 vpmultishiftqb(u8x32 words, u8x32 position) noexcept {
-    u8x32 out;
-    __asm__("vpmultishiftqb {%1, %2, %0|%0, %2, %1}" : "=x"(out) : "x"(words), "x"(position));
-    return out;
-}
+COTERIE_DETAIL_BINARY(VBMI, vpmultishiftqb, u8x32, u8x32)
 
 COTERIE_DETAIL_VBMI u8x32 vpermi2b(const std::uint8_t* table, u8x32 index) noexcept {
     u8x64 first, second;
@@ -16608,9 +16799,9 @@ inline constexpr auto crockford_0_to_31 =
 [[gnu::target(COTERIE_DETAIL_VBMI_TARGET)]] inline void write_ulid_vbmi(bits128 bits,
                                                                         char* out) noexcept {
     const auto words = reinterpret_cast<u8x32>(to_register(bits));
-    const u8x32 bytes = vpermb(words, read<u8x32>(ulid_word_bytes.data()));
-    const u8x32 values = vpmultishiftqb(bytes, read<u8x32>(ulid_position.data()));
-    write_halves(vpermb(read<u8x32>(crockford_0_to_31.data()), values), out, out + ulid_overlap);
+    const u8x32 bytes = vpermb(read<u8x32>(ulid_word_bytes.data()), words);
+    const u8x32 values = vpmultishiftqb(read<u8x32>(ulid_position.data()), bytes);
+    write_halves(vpermb(values, read<u8x32>(crockford_0_to_31.data())), out, out + ulid_overlap);
 }
 
 inline constexpr auto join_5_bits =
@@ -16673,6 +16864,35 @@ inline constexpr auto uuid_hyphens =
 inline constexpr auto hex_0_to_15 =
     make_table<std::uint8_t>([](std::size_t i) { return hex_alphabet[i % 16]; });
 
+#ifdef __AVX2__
+
+template <std::size_t Low, std::size_t High>
+COTERIE_DETAIL_AVX2 u8x32 spread_uuid(u8x32 digits) noexcept {
+    static constexpr auto places = make_table<std::uint8_t>(
+        [](std::size_t i) { return (i < 16 ? uuid_spread<Low> : uuid_spread<High>)[i % 16]; });
+    static constexpr auto hyphens = make_table<std::uint8_t>(
+        [](std::size_t i) { return (i < 16 ? uuid_hyphens<Low> : uuid_hyphens<High>)[i % 16]; });
+    return vpshufb(digits, read<u8x32>(places.data())) | read<u8x32>(hyphens.data());
+}
+
+COTERIE_DETAIL_AVX2 u16x16 vpmovzxbw(u64x2 bytes) noexcept {
+    u16x16 out;
+    __asm__("vpmovzxbw {%1, %0|%0, %1}" : "=x"(out) : "x"(bytes));
+    return out;
+}
+
+COTERIE_DETAIL_AVX2 void write_uuid_inline(bits128 bits, char* out) noexcept {
+    const u16x16 bytes = vpmovzxbw(u64x2{bits.high, bits.low});
+    const auto values = reinterpret_cast<u8x32>((bytes | bytes << 4) & 0x0F0F);
+    const u8x32 digits = vpshufb(read<u8x32>(hex_0_to_15.data()), values);
+
+    const u8x32 inner = spread_uuid<2, 18>(digits);
+    std::memcpy(out + 2, &inner, sizeof(inner));
+    write_halves(spread_uuid<0, uuid_last>(digits), out, out + uuid_last);
+}
+
+#else
+
 [[gnu::always_inline]] inline u8x16 shuffle(u8x16 table, u8x16 index) noexcept {
     u8x16 out;
     __asm__ __volatile__("vpshufb {%2, %1, %0|%0, %1, %2}" : "=x"(out) : "x"(table), "xm"(index));
@@ -16708,6 +16928,8 @@ template <std::size_t From, std::size_t Count>
     write_uuid_part<uuid_middle, uuid_last - uuid_middle>(both, out);
     write_uuid_part<uuid_last, 16>(low, out);
 }
+
+#endif
 
 inline constexpr std::size_t uuid_second = 4;
 
@@ -16757,6 +16979,7 @@ inline constexpr auto uuid_words =
 }
 
 #undef COTERIE_DETAIL_AVX2
+#undef COTERIE_DETAIL_BINARY
 #undef COTERIE_DETAIL_VBMI
 #undef COTERIE_DETAIL_VBMI_TARGET
 
@@ -17962,6 +18185,52 @@ struct layout_check {
 
 }
 
+// <coterie/id/detail/decimal.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
+
+inline constexpr std::uint64_t ten_to_the_8 = 100'000'000;
+inline constexpr std::uint64_t each_byte = 0x0101010101010101;
+
+constexpr std::optional<std::uint64_t> read_8_digits(const char* text) noexcept {
+    std::uint64_t word = 0;
+#pragma GCC unroll 8
+    for (int i = 0; i < 8; ++i) word |= std::uint64_t{static_cast<std::uint8_t>(text[i])} << 8 * i;
+    word ^= '0' * each_byte;
+
+    if (((word | (word + 6 * each_byte)) & 0xF0 * each_byte) != 0) return std::nullopt;
+    const std::uint64_t pairs = (word * 10 + (word >> 8)) & 0x00FF00FF00FF00FF;
+    const std::uint64_t fours = (pairs * 100 + (pairs >> 16)) & 0x0000FFFF0000FFFF;
+    return (fours * 10'000 + (fours >> 32)) & 0xFFFFFFFF;
+}
+
+constexpr std::uint64_t spread_8_digits(std::uint64_t number) noexcept {
+    const std::uint64_t fours = number / 10'000 | number % 10'000 << 32;
+
+    const std::uint64_t hundreds = fours * 10'486 >> 20 & 0x0000007F0000007F;
+    const std::uint64_t pairs = hundreds | (fours - hundreds * 100) << 16;
+    const std::uint64_t tens = pairs * 103 >> 10 & 0x000F000F000F000F;
+    return tens | (pairs - tens * 10) << 8;
+}
+
+template <int Groups = 3>
+constexpr char* write_decimal(std::uint64_t number, char* out) noexcept {
+    if constexpr (Groups > 1) {
+        if (number >= ten_to_the_8) {
+            out = write_decimal<Groups - 1>(number / ten_to_the_8, out);
+            std::uint64_t word = spread_8_digits(number % ten_to_the_8) + '0' * each_byte;
+            if (std::endian::native == std::endian::big) word = coterie::detail::byteswap(word);
+            const auto text = std::bit_cast<std::array<char, 8>>(word);
+            return std::char_traits<char>::copy(out, text.data(), 8) + 8;
+        }
+    }
+    const std::uint64_t digits = spread_8_digits(number);
+    const int leading_zeros = number == 0 ? 7 : std::countr_zero(digits) / 8;
+    for (int i = leading_zeros; i < 8; ++i) *out++ = static_cast<char>('0' + (digits >> 8 * i));
+    return out;
+}
+
+}
+
 // <coterie/id/detail/field_places.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
@@ -18197,19 +18466,24 @@ constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
         return detail::wrong_length(text.size(), max_text_size);
     }
     std::uint64_t value = 0;
-    bool overflow = false;
-    for (std::size_t i = 0; i < text.size(); ++i) {
+    std::size_t i = 0;
+    for (; i + 8 <= text.size(); i += 8) {
+        const auto group = detail::read_8_digits(&text[i]);
+        if (!group.has_value()) break;
+        value = value * detail::ten_to_the_8 + *group;
+    }
+    for (; i < text.size(); ++i) {
         if (text[i] < '0' || text[i] > '9') {
             return unexpected(parse_error{parse_errc::invalid_character, i});
         }
-        const auto digit = static_cast<std::uint64_t>(text[i] - '0');
-        overflow = overflow || value > (~std::uint64_t{0} - digit) / 10;
-        value = value * 10 + digit;
+        value = value * 10 + static_cast<std::uint64_t>(text[i] - '0');
     }
     if (text.size() > 1 && text.front() == '0') {
         return unexpected(parse_error{parse_errc::not_canonical, 0});
     }
-    if (overflow) return unexpected(parse_error{parse_errc::out_of_range, 0});
+    constexpr std::string_view largest_word = "18446744073709551615";
+    if (text.size() == largest_word.size() && text > largest_word)
+        return unexpected(parse_error{parse_errc::out_of_range, 0});
     return from_value(value);
 }
 
@@ -18263,15 +18537,7 @@ constexpr std::array<std::byte, 8> snowflake<Layout>::bytes() const noexcept {
 
 template <snowflake_layout Layout>
 constexpr char* snowflake<Layout>::to_chars(std::span<char, max_text_size> out) const noexcept {
-    char digits[max_text_size] = {};
-    std::size_t size = 0;
-    std::uint64_t rest = value_;
-    do {
-        digits[size++] = static_cast<char>('0' + rest % 10);
-        rest /= 10;
-    } while (rest != 0);
-    for (std::size_t i = 0; i < size; ++i) out[i] = digits[size - 1 - i];
-    return out.data() + size;
+    return detail::write_decimal(value_, out.data());
 }
 
 }
@@ -20878,12 +21144,8 @@ constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> re
 }
 #include <charconv>
 
-// <coterie/quorum/measured.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
-
-[[nodiscard]] inline expected<std::vector<delay>, parse_error> parse_delays(std::string_view text);
-
-namespace detail {
+// <coterie/quorum/detail/read_decimal.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 inline std::from_chars_result read_decimal(const char* first, const char* last, double& value) {
     const char* at = first;
@@ -20930,6 +21192,15 @@ inline std::from_chars_result read_decimal(const char* first, const char* last, 
     value = is_negative ? -digits : digits;
     return {at, std::errc{}};
 }
+
+}
+
+// <coterie/quorum/measured.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
+
+[[nodiscard]] inline expected<std::vector<delay>, parse_error> parse_delays(std::string_view text);
+
+namespace detail {
 
 [[nodiscard]] constexpr std::size_t comma_in_number(std::string_view text,
                                                     std::size_t begin) noexcept {
@@ -32016,6 +32287,7 @@ struct mutex_model {
 };
 
 }
+#include <iterator>
 
 // <coterie/check/detail/words.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
@@ -37300,6 +37572,8 @@ struct host_traits {
     std::string_view node{};
 
     bool has_storage = false;
+
+    bool has_real_time = false;
 };
 
 namespace detail {
@@ -37430,7 +37704,7 @@ public:
             all_.back().last = std::max(all_.back().last, last);
             return;
         }
-        if (all_.size() == most) halve();
+        if (all_.size() == most) thin_out();
         all_.push_back({token, last});
     }
 
@@ -37440,7 +37714,7 @@ public:
 private:
     static constexpr std::size_t most = 1'024;
 
-    void halve() noexcept;
+    void thin_out() noexcept;
 
     std::vector<record_position> all_;
 };
@@ -37456,10 +37730,16 @@ COTERIE_DETAIL_DECL persist_token record_positions::cover(std::uint64_t index) n
     return token;
 }
 
-[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::halve() noexcept {
-    for (std::size_t i = 0; i < most / 2; ++i)
-        all_[i] = {all_[2 * i + 1].token, std::max(all_[2 * i].last, all_[2 * i + 1].last)};
-    all_.erase(all_.begin() + most / 2, all_.end());
+[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::thin_out() noexcept {
+    const auto shift = std::bit_width((all_.back().token - all_.front().token) / (most / 2));
+    std::size_t kept = 0;
+    for (const record_position next : all_) {
+        if (next.token >> shift == all_[kept].token >> shift)
+            all_[kept] = {next.token, std::max(all_[kept].last, next.last)};
+        else
+            all_[++kept] = next;
+    }
+    all_.erase(all_.begin() + static_cast<std::ptrdiff_t>(kept + 1), all_.end());
 }
 
 #endif
@@ -38048,6 +38328,8 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
 template <>
 struct coterie::codec<coterie::consensus::raft_snapshot> {
     using snapshot = coterie::consensus::raft_snapshot;
+
+    static constexpr auto trailing_bytes = &snapshot::state;
 
     static void encode(writer& w, const snapshot& x) {
         consensus::detail::encode_ballot(w, x);
@@ -39102,6 +39384,8 @@ class snapshot_check {
 public:
     using decoder = bool (*)(std::span<const std::byte> state);
 
+    using encoder = callback<void(std::vector<std::byte>& state)>;
+
     static constexpr std::size_t least_bytes = std::size_t{1} << 20;
 
     snapshot_check() = default;
@@ -39122,13 +39406,21 @@ public:
     }
 
     template <class Raft>
-    void begin(const Raft& raft, std::vector<std::byte> state, decoder decodes, steady_time now) {
+    void begin(const Raft& raft, std::vector<std::byte> state, std::size_t size,
+               encoder encode_rest, decoder decodes, steady_time now) {
         job_ = coterie::detail::boxed<job>(std::in_place);
         job& j = *job_;
-        j.due_at = saturating_add(now, time_per_byte * static_cast<std::int64_t>(state.size()));
+        const auto delay_per_byte = time_per_byte + turn_per_byte * turn_of(raft);
+        j.due_at = saturating_add(now, delay_per_byte * static_cast<std::int64_t>(size));
         j.snapshot = raft.snapshot_of_applied(std::move(state));
+        j.encode_rest = std::move(encode_rest);
         j.decodes = decodes;
         if (!start_thread(j)) run(&j);
+    }
+
+    void postpone_if_running(steady_time now) noexcept {
+        if (is_in_flight() && !job_->is_done)
+            job_->due_at = saturating_add(now, std::chrono::milliseconds(10));
     }
 
     template <class Raft>
@@ -39146,12 +39438,23 @@ public:
 private:
 
     static constexpr std::chrono::nanoseconds time_per_byte{50};
+    static constexpr std::chrono::nanoseconds turn_per_byte{15};
+
+    template <class Raft>
+    static std::int64_t turn_of(const Raft& raft) {
+        std::int64_t before = 0;
+        for (const auto& voter : raft.members().voters)
+            before += voter < raft.identity_.name ? 1 : 0;
+        return before % 3;
+    }
 
     struct job {
         raft_snapshot snapshot;
+        encoder encode_rest;
         decoder decodes = nullptr;
         steady_time due_at;
         bool is_decoded = false;
+        std::atomic<bool> is_done = false;
 #if COTERIE_DETAIL_HAS_PTHREADS
 
         std::optional<pthread_t> thread;
@@ -39160,8 +39463,13 @@ private:
 
     static void* run(void* address) noexcept {
         job& j = *static_cast<job*>(address);
-        coterie::detail::try_catch([&] { j.is_decoded = j.decodes(j.snapshot.state); },
-                                   [&] { j.is_decoded = false; });
+        const auto work = [&] {
+
+            if (encoder encode_rest = std::move(j.encode_rest)) encode_rest(j.snapshot.state);
+            j.is_decoded = j.decodes(j.snapshot.state);
+        };
+        coterie::detail::try_catch(work, [&] { j.is_decoded = false; });
+        j.is_done = true;
         return nullptr;
     }
 
@@ -39833,6 +40141,7 @@ private:
     }
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
+    bool save_copy_of_state(steady_time now);
     [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
                                         steady_time now, output& out);
 
@@ -39855,6 +40164,7 @@ private:
     std::optional<raft_errc> stopped_by_;
     std::uint64_t unreadable_snapshots_ = 0;
     detail::snapshot_check verifying_;
+    bool has_real_time_ = false;
     steady_time measure_at_ =
         steady_time::min();
 
@@ -42341,6 +42651,7 @@ replicated_status basic_replicated<S, M>::status() const {
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::run_on(const host_traits& host) {
     if (boot_ == 0) boot_ = host.boot;
+    has_real_time_ = host.has_real_time;
     check_.run_on(host, options_.raft);
     raft_.run_on(host);
 }
@@ -42474,6 +42785,7 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
             raft_.refuse_snapshot();
         }
     }
+    if (now >= verifying_.due_at() && has_real_time_) verifying_.postpone_if_running(now);
 
     if (now >= verifying_.due_at() && !out.snapshot && !verifying_.finish(raft_, now, out))
         ++unreadable_snapshots_;
@@ -42587,18 +42899,41 @@ bool basic_replicated<S, M>::is_snapshot_due() const noexcept {
 
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::save_state(steady_time now, output& out) {
+    has_used_options_ = false;
+    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
+    if (save_copy_of_state(now)) return;
     std::vector<std::byte> state = encode_state();
     if (snapshot_bytes_ <= options_.max_state_bytes && state.size() > options_.max_state_bytes)
         out.events.push_back({event(event::state_too_large, state.size())});
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
-    has_used_options_ = false;
-    measure_at_ = saturating_add(now, 10 * options_.raft.election_timeout);
 
     if (is_verified_in_background(state))
-        verifying_.begin(raft_, std::move(state), decodes, now);
+        verifying_.begin(raft_, std::move(state), snapshot_bytes_, {}, decodes, now);
     else if (is_readable(state))
         raft_.save_snapshot(std::move(state), now, out);
+}
+
+template <replicable_machine S, class M>
+bool basic_replicated<S, M>::save_copy_of_state([[maybe_unused]] steady_time now) {
+    if constexpr (requires { requires S::copies_on_write; }) {
+        std::vector<std::byte> sessions = coterie::encode(sessions_);
+        const std::size_t size = sessions.size() + machine().encoded_size();
+
+        if (!options_.verifies_in_background || size < detail::snapshot_check::least_bytes ||
+            size > options_.max_state_bytes)
+            return false;
+        auto encode_machine = [copy = machine_, size](std::vector<std::byte>& state) {
+            state.reserve(size + size / 8);
+            writer w(state);
+            codec<S>::encode(w, copy);
+        };
+        verifying_.begin(raft_, std::move(sessions), size, std::move(encode_machine), decodes, now);
+        snapshot_bytes_ = size;
+        applied_bytes_ = 0;
+        return true;
+    }
+    return false;
 }
 
 template <replicable_machine S, class M>
@@ -45155,6 +45490,7 @@ void replicated_requests<Hosted, Machine, Event>::verify_replicas(
 #endif
 
 #if defined(COTERIE_WITH_COORDINATION)
+#include <iterator>
 #include <map>
 #include <set>
 #include <variant>
@@ -48993,7 +49329,12 @@ public:
 
     void add(persist_token token, std::span<const std::byte> record);
 
-    void add_snapshot(persist_token covers, std::vector<std::byte> bytes);
+    void add_snapshot(persist_token covers, std::vector<std::byte> bytes) {
+        add_snapshot(covers, {}, std::move(bytes));
+    }
+
+    void add_snapshot(persist_token covers, std::vector<std::byte> head,
+                      std::vector<std::byte> bytes);
 
     [[nodiscard]] bool can_begin() const noexcept { return !is_under_way_ && !is_idle(); }
 
@@ -49025,6 +49366,7 @@ private:
     };
     struct snapshot {
         persist_token covers;
+        std::vector<std::byte> head;
         std::vector<std::byte> bytes;
         bool takes_token;
         std::size_t written = 0;
@@ -49057,6 +49399,7 @@ COTERIE_DETAIL_DECL void group_commit::add(persist_token token, std::span<const 
 }
 
 COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
+                                                    std::vector<std::byte> head,
                                                     std::vector<std::byte> bytes) {
     COTERIE_ASSERT(0 < covers && covers <= last_ + 1);
     if (covers < covered_) return;
@@ -49068,7 +49411,7 @@ COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
     } else if (next_snapshot_.has_value() && next_snapshot_->takes_token) {
         return;
     }
-    next_snapshot_.emplace(snapshot{covers, std::move(bytes), takes_token});
+    next_snapshot_.emplace(snapshot{covers, std::move(head), std::move(bytes), takes_token});
 }
 
 COTERIE_DETAIL_DECL void group_commit::begin() {
@@ -49107,6 +49450,8 @@ COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_records
 COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(snapshot& s) {
     if (!s.is_begun) {
         if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
+        if (!s.head.empty())
+            if (auto added = log_->add_to_snapshot(s.head); !added.has_value()) return added;
         s.is_begun = true;
         s.written = 0;
     }
@@ -50596,6 +50941,36 @@ std::optional<host_error> hosted<P>::recover() {
     return repair_log();
 }
 
+namespace detail {
+
+struct snapshot_encoding {
+    std::vector<std::byte> head;
+    std::vector<std::byte> bytes;
+};
+
+template <class Snapshot>
+snapshot_encoding encode_snapshot(Snapshot& snapshot) {
+    snapshot_encoding encoded;
+    if constexpr (requires {
+                      {
+                          codec<Snapshot>::trailing_bytes
+                      } -> std::same_as<std::vector<std::byte> Snapshot::* const&>;
+                  }) {
+        std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
+        if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
+    }
+    const bool is_moved = !encoded.bytes.empty();
+    writer w(is_moved ? encoded.head : encoded.bytes);
+    encode_newest(w, snapshot);
+    if (is_moved) {
+        encoded.head.pop_back();
+        w.varint(encoded.bytes.size());
+    }
+    return encoded;
+}
+
+}
+
 template <hostable_protocol P>
 void hosted<P>::persist() {
     if constexpr (is_persistent) {
@@ -50608,11 +50983,10 @@ void hosted<P>::persist() {
         }
         out_.records.clear();
         if (out_.snapshot.has_value()) {
-            std::vector<std::byte> bytes;
-            writer w(bytes);
-            encode_newest(w, out_.snapshot->snapshot);
-            if (host_->has_log()) host_->observer_->took_snapshot(*this, bytes.size());
-            log_->add_snapshot(out_.snapshot->covers, std::move(bytes));
+            auto [head, bytes] = detail::encode_snapshot(out_.snapshot->snapshot);
+            if (host_->has_log())
+                host_->observer_->took_snapshot(*this, head.size() + bytes.size());
+            log_->add_snapshot(out_.snapshot->covers, std::move(head), std::move(bytes));
             out_.snapshot.reset();
         }
         host_->store(*this);
@@ -56845,6 +57219,7 @@ public:
 
     [[nodiscard]] bool has_node(std::string_view name) const noexcept {
         const auto has = [name](const placement::hash_ring& ring) {
+
             return std::ranges::binary_search(ring.nodes(), name, {}, &placement::node::name);
         };
         return has(now_) || (next_.has_value() && has(*next_));
@@ -57687,7 +58062,7 @@ inline clock_answer cluster_clock::respond(steady_time now) {
 inline void cluster_clock::take(const std::string& from, std::uint64_t request,
                                 const clock_answer* answer, steady_time now) {
     const milliseconds trip((number_at(now) - request) & number_mask);
-    if (trip > longest_trip || !std::ranges::binary_search(peers_, from)) return;
+    if (trip > longest_trip || !std::binary_search(peers_.begin(), peers_.end(), from)) return;
     const clock_offset own = since_epoch(clock_.now()) - since_epoch(now);
     clock_votes::vote vote{.peer = from, .wall = std::nullopt, .agreed = std::nullopt};
     if (answer != nullptr) {
@@ -59030,12 +59405,12 @@ private:
 
     [[nodiscard]] std::size_t starts_until(std::uint64_t index) const noexcept {
         if (!starts_.empty() && starts_.back().index <= index) return starts_.size();
-        return crdt::detail::count_leading(
+        return coterie::detail::count_leading(
             starts_, [index](const epoch_start& s) { return s.index <= index; });
     }
 
     [[nodiscard]] std::size_t epochs_until(std::uint64_t epoch) const noexcept {
-        return crdt::detail::count_leading(
+        return coterie::detail::count_leading(
             starts_, [epoch](const epoch_start& s) { return s.epoch <= epoch; });
     }
 
@@ -59670,6 +60045,8 @@ template <>
 struct coterie::codec<coterie::replication::shipping_snapshot> {
     using snapshot = coterie::replication::shipping_snapshot;
 
+    static constexpr auto trailing_bytes = &snapshot::state;
+
     static void encode(writer& w, const snapshot& x) {
         coterie::replication::detail::encode_members_and_epoch(w, x);
         w.varint(x.index);
@@ -60084,6 +60461,7 @@ private:
 };
 
 }
+#include <iterator>
 
 // <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
@@ -62677,7 +63055,7 @@ public:
 
     void add_sealed(const causality::replica_id& id) { insert(stored_.sealed, id); }
     [[nodiscard]] bool is_sealed(const causality::replica_id& id) const {
-        return std::ranges::binary_search(stored_.sealed, id);
+        return std::binary_search(stored_.sealed.begin(), stored_.sealed.end(), id);
     }
 
     void forget_witnesses_but(std::vector<std::string> peers) {
@@ -62689,7 +63067,7 @@ public:
 private:
     template <class T>
     void insert(std::vector<T>& sorted, const T& x) {
-        const auto place = std::ranges::lower_bound(sorted, x);
+        const auto place = std::lower_bound(sorted.begin(), sorted.end(), x);
         if (place != sorted.end() && *place == x) return;
         sorted.insert(place, x);
         is_changed_ = true;
@@ -63404,6 +63782,7 @@ public:
 
     bool remove(std::uint64_t number) {
         for (auto& [peers, queue] : queues_) {
+
             const auto found = std::ranges::lower_bound(queue, number, {}, &update::number);
             if (found == queue.end() || found->number != number) continue;
             queue.erase(found);
@@ -66997,6 +67376,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 inline std::optional<std::size_t> ring_manager::rank_of(const std::string& node) const {
     const auto& nodes = view_.now().nodes();
+
     const auto at = std::ranges::lower_bound(nodes, node, {}, &placement::node::name);
     if (at == nodes.end() || at->name != node) return std::nullopt;
     return static_cast<std::size_t>(at - nodes.begin());
@@ -68791,8 +69171,8 @@ std::uint64_t basic_leader_follower<M>::safe_until() {
     reached_.clear();
     for (const follower& f : followers_) {
         if (!f.counts) continue;
-        const std::size_t ahead =
-            crdt::detail::count_leading(reached_, [&f](std::uint64_t x) { return x >= f.matched; });
+        const std::size_t ahead = coterie::detail::count_leading(
+            reached_, [&f](std::uint64_t x) { return x >= f.matched; });
         reached_.insert(reached_.begin() + static_cast<std::ptrdiff_t>(ahead), f.matched);
     }
     const bool is_synchronous = options_.mode == shipping_mode::synchronous;
@@ -70468,6 +70848,7 @@ private:
 };
 
 }
+#include <iterator>
 
 // <coterie/sim/fault_kind.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
@@ -71957,6 +72338,7 @@ fault_script draw_script(const nemesis_profile& profile, std::span<const std::st
 
 #if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
 #include <deque>
+#include <iterator>
 
 // <coterie/trace/trace_hash.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::trace {

@@ -27,11 +27,15 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
-#include <coterie/membership/swim.hpp>
+#include <coterie/membership/member_state.hpp>
+#include <coterie/membership/swim.hpp>  // IWYU pragma: keep
+#include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/node.hpp>
+#include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/watch_members.hpp>
 #include <coterie/replication/replicated_map.hpp>  // IWYU pragma: export
 #include <coterie/replication/ring_manager.hpp>    // IWYU pragma: export
+#include <coterie/replication/value.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 

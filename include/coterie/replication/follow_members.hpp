@@ -17,6 +17,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
+#include <coterie/membership/member_state.hpp>
 #include <coterie/membership/swim_options.hpp>  // IWYU pragma: export
 #include <coterie/replication/detail/watch_members.hpp>
 #include <coterie/replication/replicator.hpp>  // IWYU pragma: export

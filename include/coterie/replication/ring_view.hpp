@@ -9,7 +9,7 @@
 //   view.begin_change(next);     // from now on requests need quorums of the old replicas and of the new ones
 //   view.end_change();           // the old replicas are out
 
-#include <algorithm>
+#include <algorithm>  // IWYU pragma: keep
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -44,6 +44,7 @@ public:
     /// Returns whether a node is in `now()` or in `next()`.
     [[nodiscard]] bool has_node(std::string_view name) const noexcept {
         const auto has = [name](const placement::hash_ring& ring) {
+            // NOLINTNEXTLINE(misc-include-cleaner): <algorithm> has it
             return std::ranges::binary_search(ring.nodes(), name, {}, &placement::node::name);
         };
         return has(now_) || (next_.has_value() && has(*next_));

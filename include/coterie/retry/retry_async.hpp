@@ -14,7 +14,6 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/expected.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/deadline.hpp>

@@ -15,7 +15,6 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/expected.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
 #include <coterie/retry/backoff.hpp>

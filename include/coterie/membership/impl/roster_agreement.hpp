@@ -14,6 +14,7 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/membership/basic_split_brain_resolver.hpp>
+#include <coterie/membership/detail/resolver_message.hpp>
 #include <coterie/membership/detail/side_rule.hpp>
 #include <coterie/membership/roster.hpp>
 

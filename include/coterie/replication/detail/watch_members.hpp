@@ -12,6 +12,8 @@
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_event.hpp>
+#include <coterie/membership/swim_options.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 

@@ -22,7 +22,7 @@
 #ifdef COTERIE_BOOST_ASIO
 #include <boost/asio/post.hpp>
 #else
-#include <asio/post.hpp>
+#include <asio/post.hpp>  // IWYU pragma: keep
 #endif
 
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
@@ -162,6 +162,7 @@ inline void call_mailbox::finish(call c) {
 // It posts with the mutex held, so that the host and its io_context cannot end meanwhile.
 inline void call_mailbox::schedule() {
     if (!on_.has_value() || std::exchange(is_scheduled_, true)) return;
+    // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
     asio::post(*on_, [self = shared_from_this()] { self->drain(); });
 }
 

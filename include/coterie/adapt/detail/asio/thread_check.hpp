@@ -13,7 +13,7 @@
 #ifdef COTERIE_BOOST_ASIO
 #include <boost/asio/post.hpp>
 #else
-#include <asio/post.hpp>
+#include <asio/post.hpp>  // IWYU pragma: keep
 #endif
 
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
@@ -49,6 +49,7 @@ private:
     [[nodiscard]] static bool is_run_elsewhere(const strand& on) {
         if (on.get_inner_executor().context().stopped()) return false;
         const auto shared = std::make_shared<probe>();
+        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
         asio::post(on, [shared] {
             const std::scoped_lock lock(shared->mutex);
             shared->is_run = true;

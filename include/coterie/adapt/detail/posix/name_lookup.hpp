@@ -4,7 +4,7 @@
 // Asks the system for the addresses of a host name. Use it through detail/name_resolver.hpp.
 
 #include <netdb.h>
-#include <sys/socket.h>
+#include <sys/socket.h>  // IWYU pragma: keep
 
 #include <algorithm>
 #include <array>

@@ -10,7 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <new>
+#include <new>  // IWYU pragma: keep
 #include <string>
 
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>

@@ -226,7 +226,7 @@ inline clock_answer cluster_clock::respond(steady_time now) {
 inline void cluster_clock::take(const std::string& from, std::uint64_t request,
                                 const clock_answer* answer, steady_time now) {
     const milliseconds trip((number_at(now) - request) & number_mask);
-    if (trip > longest_trip || !std::ranges::binary_search(peers_, from)) return;
+    if (trip > longest_trip || !std::binary_search(peers_.begin(), peers_.end(), from)) return;
     const clock_offset own = since_epoch(clock_.now()) - since_epoch(now);
     clock_votes::vote vote{.peer = from, .wall = std::nullopt, .agreed = std::nullopt};
     if (answer != nullptr) {

@@ -3,7 +3,7 @@
 
 // The updates of a replicator that wait for acknowledgements of peers.
 
-#include <algorithm>
+#include <algorithm>  // IWYU pragma: keep
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -31,6 +31,7 @@ public:
     /// Returns whether the update was waiting.
     bool remove(std::uint64_t number) {
         for (auto& [peers, queue] : queues_) {
+            // NOLINTNEXTLINE(misc-include-cleaner): <algorithm> has it
             const auto found = std::ranges::lower_bound(queue, number, {}, &update::number);
             if (found == queue.end() || found->number != number) continue;
             queue.erase(found);

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
-#include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/quorum/tally.hpp>

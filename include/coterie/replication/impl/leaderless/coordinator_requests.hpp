@@ -19,7 +19,6 @@
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/quorum/tally.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
-#include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/life_number.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
 #include <coterie/replication/store_event.hpp>

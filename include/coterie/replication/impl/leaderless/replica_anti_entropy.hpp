@@ -17,7 +17,6 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
-#include <coterie/core/hash_key.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>

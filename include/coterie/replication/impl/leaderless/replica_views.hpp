@@ -4,7 +4,6 @@
 // How `basic_replica` follows the views of the ring, and what its store remembers of them.
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <utility>
 

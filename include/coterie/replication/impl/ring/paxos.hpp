@@ -26,6 +26,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 /// Returns the position of a node among the acceptors, if it is one.
 inline std::optional<std::size_t> ring_manager::rank_of(const std::string& node) const {
     const auto& nodes = view_.now().nodes();
+    // NOLINTNEXTLINE(misc-include-cleaner): <algorithm> has it
     const auto at = std::ranges::lower_bound(nodes, node, {}, &placement::node::name);
     if (at == nodes.end() || at->name != node) return std::nullopt;
     return static_cast<std::size_t>(at - nodes.begin());
