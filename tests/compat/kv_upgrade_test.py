@@ -20,10 +20,9 @@ from release_build import RELEASES, TODAY, build_release, is_in_history
 
 CLIENTS = 6
 WRITES_PER_STAGE = 40  # through each node
-# This is more than a leader keeps of its log: 16 MiB since its snapshot, and 4 MiB before.
-FILLER, FILLER_WRITES = "." * 250_000, 96
-# With its state on disk a leader keeps 64 MiB before its checkpoint.
-FILLER_WRITES_ON_DISK = 352
+# This is more than a leader keeps of its log. In memory that is 64 MiB since its snapshot, and 4 MiB before. With its
+# state on disk it is 16 MiB since its checkpoint, and 64 MiB before.
+FILLER, FILLER_WRITES = "." * 250_000, 352
 
 
 def segment_size(file):
@@ -180,14 +179,13 @@ class Upgrade:
         needs_snapshot = needs_snapshot and self.is_raft
         log = self.cluster.data(name) / "keys"
         segments = set(log.glob("*.log"))
-        writes = FILLER_WRITES_ON_DISK if self.begins_on_disk else FILLER_WRITES
-        for _ in range(writes if needs_snapshot else 0):
+        for _ in range(FILLER_WRITES if needs_snapshot else 0):
             await self.cluster.insist(min(self.cluster.running), "SET", "filler", FILLER)
         await self.cluster.start(name, programs, *options)
         if needs_snapshot:
             if await self.cluster.insist(name, "GET", "filler") != FILLER:
                 raise AssertionError(f"{name} has not caught up")
-            if sum(map(segment_size, set(log.glob("*.log")) - segments)) >= len(FILLER) * writes:
+            if sum(map(segment_size, set(log.glob("*.log")) - segments)) >= len(FILLER) * FILLER_WRITES:
                 raise AssertionError(f"{name} caught up by the log, so no snapshot was tested; raise FILLER_WRITES")
             await self.cluster.insist(name, "DEL", "filler")
         await self.stage()

@@ -27,8 +27,8 @@ from release_build import RELEASES, build_release
 
 ALL_BYTES = bytes(range(256)).decode("latin-1")
 YEAR_2100 = 4_102_444_800_000
-# After 16 MiB of writes Raft takes a snapshot, and the SQLite store moves its recent changes to their rows.
-FILLER, FILLER_WRITES = "." * 120_000, 150
+# Within 64 MiB of writes Raft takes a snapshot, and the SQLite store moves its recent changes to their rows.
+FILLER, FILLER_WRITES = "." * 120_000, 570
 
 
 def commands_of_every_kind(engine, prefix):

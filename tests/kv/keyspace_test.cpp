@@ -36,7 +36,7 @@ std::string run(kv::keyspace& keys, std::initializer_list<kv::words> commands, s
     for (const kv::words& words : commands)
         operations.push_back(kv::parse_operation(words, now).value());
     for (kv::operation& o : operations) kv::count_ttl_from(o, now);
-    const kv::command_batch batch(now, now, std::move(operations));
+    const kv::command_batch batch(now, now, operations);
     const auto copy = decode<kv::command_batch>(encode(batch));
     REQUIRE(copy.has_value());
     CHECK(*copy == batch);
@@ -246,6 +246,62 @@ TEST_CASE("a large set and many keys expire at once on disk, and their rows go l
     CHECK(keys.size() == 0);
 }
 
+TEST_CASE("many keys expire at once in memory, and are freed little by little") {
+    kv::keyspace keys;
+    for (int i = 1'000; i < 3'000; ++i)
+        run(keys, {"SET", std::to_string(i), "7", "PX", "10"}, start);
+    run(keys, {{"SADD", "set", "old"}, {"PEXPIRE", "set", "10"}}, start);
+    const kv::keyspace earlier = keys;
+    const std::vector<std::byte> earlier_bytes = encode(keys);
+    CHECK(keys.encoded_size() >= earlier_bytes.size());
+    CHECK(keys.encoded_size() <= earlier_bytes.size() / 4 * 5);
+
+    // Nothing shows whether a node still holds them.
+    kv::keyspace without;
+    const std::initializer_list<kv::words> commands{
+        {"GET", "2999"},        {"INCR", "2998"}, {"DEL", "2997"}, {"SET", "2996", "v", "KEEPTTL"},
+        {"SADD", "set", "new"}, {"SCARD", "set"}};
+    for (kv::keyspace* const each : {&keys, &without}) {
+        CHECK(run(*each, commands, start + 10) == "$-1\r\n:1\r\n:0\r\n+OK\r\n:1\r\n:1\r\n");
+        CHECK(each->size() == 3);
+        CHECK(each->scan(0, 10).keys.size() == 3);
+    }
+    CHECK(encode(keys) == encode(without));
+    CHECK(keys.state_digest() == without.state_digest());
+
+    CHECK(keys.encoded_size() > earlier.encoded_size() / 2);
+    for (int i = 0; i < 40; ++i) run(keys, {"DEL", "other"}, start + 10);
+    CHECK(keys.encoded_size() == without.encoded_size());
+    CHECK(encode(earlier) == earlier_bytes);
+}
+
+TEST_CASE("a snapshot lists keys of any bytes in the order of std::string") {
+    rng random(3);
+    kv::keyspace keys;
+    std::set<std::string> sorted;
+    for (int i = 0; i < 2'000; ++i) {
+        std::string key(uniform_below(random, 30), 'k');
+        for (auto more = uniform_below(random, 4); more > 0; --more)
+            key += "\0k\xff"[uniform_below(random, 3)];
+        run(keys, {"SET", key, "v"}, start);
+        sorted.insert(key);
+    }
+    std::vector<std::byte> wanted;
+    writer w(wanted);
+    w.svarint(start);
+    w.varint(sorted.size());
+    for (const std::string& key : sorted) {
+        w.string(key);
+        w.svarint(0);
+        w.boolean(false);
+        w.string("v");
+    }
+    CHECK(encode(keys) == wanted);
+    kv::keyspace loaded = decode<kv::keyspace>(wanted).value();
+    for (const std::string& key : sorted) REQUIRE(run(loaded, {"DEL", key}, start) == ":1\r\n");
+    CHECK(loaded.encoded_size() == 0);
+}
+
 TEST_CASE("equal keys have equal bytes, whatever came before") {
     kv::keyspace a, b;
     run(a, {{"SADD", "s", "1", "2", "3"}, {"SET", "t", "x", "PX", "50"}}, start);
@@ -307,7 +363,7 @@ TEST_CASE("damaged bytes are refused, or are other keys") {
         if (!read.has_value()) return;
         REQUIRE(encode(*read) == wrong);
         kv::keyspace changed = keys;
-        REQUIRE(changed.apply(*read).empty() == read->operations().empty());
+        REQUIRE(changed.apply(*read).size() == read->size());
     });
 }
 

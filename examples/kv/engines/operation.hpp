@@ -151,19 +151,33 @@ struct coterie::codec<kv::operation> {
     }
     static std::expected<kv::operation, decode_error> decode(reader& r) {
         kv::operation o;
+        decode_into(r, o);
+        return r.result(std::move(o));
+    }
+    /// Decodes into an existing operation, and reuses its memory.
+    static void decode_into(reader& r, kv::operation& o) {
         const std::uint64_t what = r.varint();
         if (what > static_cast<std::uint64_t>(kv::last_action))
-            return r.fail(decode_errc::invalid_value);
+            return void(r.fail(decode_errc::invalid_value));
         o.what = static_cast<kv::action>(what);
         const std::uint64_t when = r.varint();
         if (when > static_cast<std::uint64_t>(kv::condition::if_present))
-            return r.fail(decode_errc::invalid_value);
+            return void(r.fail(decode_errc::invalid_value));
         o.when = static_cast<kv::condition>(when);
         o.keeps_deadline = r.boolean();
         o.answers_by_number = r.boolean();
         o.number = r.svarint();
-        o.keys = r.value<std::vector<std::string>>();
-        o.values = r.value<std::vector<std::string>>();
-        return r.result(std::move(o));
+        decode_texts(r, o.keys);
+        decode_texts(r, o.values);
+    }
+
+private:
+    static void decode_texts(reader& r, std::vector<std::string>& texts) {
+        const std::size_t count = r.count();
+        texts.resize(r.count_memory(count, sizeof(std::string)) ? count : 0);
+        for (std::string& text : texts) {
+            const std::string_view read = r.string();
+            if (r.count_memory(read.size(), 1)) text = read;
+        }
     }
 };

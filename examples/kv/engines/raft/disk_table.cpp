@@ -155,7 +155,7 @@ key_page disk_table::scan(std::uint64_t cursor, std::size_t count) const {
         if (name.front() != key_row) return false;
         const std::uint64_t position = number_of_row(name);
         // No cursor lies between two keys of one position, so they share a page.
-        if ((visited >= count || bytes >= scan_order::page_bytes) && position != cursor) {
+        if ((visited >= count || bytes >= scan_page_bytes) && position != cursor) {
             page.cursor = position;
             return false;
         }
@@ -226,9 +226,8 @@ std::size_t disk_table::change_set(const std::string& key, std::span<const std::
 
 void disk_table::pass_time(std::int64_t now) { time_ = std::max(time_, now); }
 
-// A batch deletes more rows than it has written, so that the garbage shrinks under any load.
 void disk_table::end_batch() {
-    const std::size_t most = 64 + 2 * writes_;
+    const std::size_t most = most_deleted_after(writes_);
     if (first_deadline_ <= time_) delete_expired(most);
     delete_members(most);
     writes_ = 0;

@@ -48,6 +48,8 @@ using event_kind = coterie::consensus::replicated_event_kind;
 // Bytes of the commands that go together. A node applies them in one step, which takes longer on disk.
 constexpr std::size_t batch_in_memory = std::size_t{1} << 20;
 constexpr std::size_t batch_on_disk = std::size_t{128} << 10;
+// A snapshot of many small keys costs about as much as writing them. The log frees its disk in segments of this size anyway.
+constexpr std::size_t snapshot_after_in_memory = std::size_t{64} << 20;
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
 // Every node keeps the replies to an entry of the log for a while.
 constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
@@ -231,11 +233,19 @@ private:
             wait(writes ? writes_ : reads_, std::move(r));
     }
 
+    /// Returns whether an entry is in flight at a single voter. A further one would wait for the same sync, so writes
+    /// may as well gather here and share an entry. With several voters it would travel meanwhile.
+    [[nodiscard]] bool is_only_disk_busy() const {
+        return !submitted_.empty() && log().members().voters.size() == 1 &&
+               log().leader() == node_->name() && waiting_bytes_ < most_bytes();
+    }
+
     void wait(queue& in, request r) {
         if (waiting_bytes_ > 0 && waiting_bytes_ + r.bytes > most_waiting)
             return fail(r, "BUSY too many commands wait for the cluster");
         waiting_bytes_ += r.bytes;
         in.push_back(std::move(r));
+        if (&in == &writes_ && is_only_disk_busy()) return;  // The next response sends it.
         if (!std::exchange(will_send_, true)) after(0ns, &raft_engine::send);
     }
 
@@ -297,15 +307,11 @@ private:
             time = std::max(time, r.time);
             if (r.time != 0) continue;  // reads, for which time has to pass
             r.count = r.operations.size();
-            // So the entry equals the one that other nodes decode.
-            for (operation& o : r.operations) {
-                o.is_in_transaction = false;
-                count_ttl_from(o, clock);
-            }
+            for (operation& o : r.operations) count_ttl_from(o, clock);
             std::ranges::move(r.operations, std::back_inserter(all));
             r.operations.clear();
         }
-        next_.commands = command_batch(time, clock, std::move(all));
+        next_.commands = command_batch(time, clock, all);
         return true;
     }
 
@@ -487,6 +493,7 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     limits.raft.election_timeout = options.election_timeout;
     limits.raft.heartbeat_interval = options.election_timeout / 10;
     limits.max_state_bytes = options.max_state_bytes;
+    if (options.rows == nullptr) limits.snapshot_after_bytes = snapshot_after_in_memory;
     const bool founds = is_founded(options.founding);
     const auto keys = node.add(
         "keys",

@@ -58,6 +58,9 @@ public:
     virtual void end_batch() {}
 
 protected:
+    /// Returns how much garbage a batch deletes. That is more than it has written, so the garbage shrinks under any load.
+    static constexpr std::size_t most_deleted_after(std::size_t writes) { return 64 + 2 * writes; }
+
     key_table() = default;
     key_table(const key_table&) = default;
     key_table& operator=(const key_table&) = default;

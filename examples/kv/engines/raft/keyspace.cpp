@@ -2,6 +2,7 @@
 #include "kv/engines/raft/keyspace.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -19,6 +20,8 @@
 #include "kv/engines/operation.hpp"
 #include "kv/engines/raft/key_table.hpp"
 #include "kv/engines/raft/memory_table.hpp"
+#include "kv/engines/raft/scan_order.hpp"
+#include "kv/engines/raft/shared_index.hpp"
 #include "kv/engines/reply.hpp"
 
 namespace kv {
@@ -42,10 +45,23 @@ bool is_well_formed(const operation& o) {
 
 }  // namespace
 
+void keyspace::prefetch_in_memory(std::span<const operation> commands) const {
+    if (commands.size() < 2 || disk_.has_value()) return;
+    std::array<std::uint64_t, most_prefetched> positions{};
+    const std::size_t count = std::min(commands.size(), positions.size());
+    for (std::size_t i = 0; i < count; ++i) positions[i] = scan_position(commands[i].keys.front());
+    memory_.prefetch(std::span(positions).first(count));
+}
+
 std::string keyspace::read(std::span<const operation> commands, std::int64_t now) const {
     std::string replies;
+    // Growing in steps would allocate several times for a pipeline.
+    constexpr std::size_t usual_reply = 128;
+    replies.reserve(commands.size() * usual_reply);
     std::size_t room = most_answer;
-    for (const operation& o : commands) {
+    for (std::size_t i = 0; i < commands.size(); ++i) {
+        if (i % most_prefetched == 0) prefetch_in_memory(commands.subspan(i));
+        const operation& o = commands[i];
         // Outside a transaction, a session passes only a few reads at a time. One that has failed need not fail the others.
         if (!o.is_in_transaction) room = most_answer - std::min(most_answer, replies.size());
         read(o, now, room, replies);
@@ -127,16 +143,21 @@ void keyspace::read(const operation& o, std::int64_t now, std::size_t& room,
 }
 
 command_batch::command_batch(std::int64_t time, std::int64_t clock,
-                             std::vector<operation> operations)
+                             const std::vector<operation>& operations)
     : time_(time), clock_(clock) {
-    for (const operation& o : operations) held_bytes_ += sizeof o + o.held_bytes();
-    operations_ = std::make_shared<const std::vector<operation>>(std::move(operations));
+    for (const operation& o : operations) count(o);
+    std::vector<std::byte> bytes;
+    bytes.reserve(held_bytes_ - size_ * sizeof(operation));
+    coterie::writer w(bytes);
+    for (const operation& o : operations) encode_to(w, o);
+    encoding_ = std::make_shared<const std::vector<std::byte>>(std::move(bytes));
 }
 
-bool keyspace::may_grow(const command& batch) {
-    return std::ranges::any_of(batch.operations(), [](const operation& o) {
-        return o.what == action::set || o.what == action::add || o.what == action::insert;
-    });
+void command_batch::count(const operation& o) {
+    ++size_;
+    held_bytes_ += sizeof o + o.held_bytes();
+    may_grow_ =
+        may_grow_ || o.what == action::set || o.what == action::add || o.what == action::insert;
 }
 
 keyspace::answer keyspace::apply(const command& batch) {
@@ -144,14 +165,17 @@ keyspace::answer keyspace::apply(const command& batch) {
     shift_ = time() - batch.clock();
     answer replies;
     std::size_t room = most_answer;
-    replies.reserve(batch.operations().size());
-    for (const operation& o : batch.operations()) {
-        std::string& reply = replies.emplace_back();
-        if (is_write(o.what))
-            write(o, reply);
-        else
-            read(o, time(), room, reply);
-    }
+    replies.reserve(batch.size());
+    batch.in_groups(most_prefetched, [&](std::span<const operation> group) {
+        prefetch_in_memory(group);
+        for (const operation& o : group) {
+            std::string& reply = replies.emplace_back();
+            if (is_write(o.what))
+                write(o, reply);
+            else
+                read(o, time(), room, reply);
+        }
+    });
     table().end_batch();
     return replies;
 }
@@ -231,17 +255,26 @@ std::expected<kv::keyspace, decode_error> codec<kv::keyspace>::decode(reader& r)
 void codec<kv::command_batch>::encode(writer& w, const kv::command_batch& c) {
     w.svarint(c.time());
     w.svarint(c.clock() - c.time());
-    w.varint(c.operations().size());
-    for (const kv::operation& o : c.operations()) encode_to(w, o);
+    w.varint(c.size());
+    w.raw(c.encoding());
 }
 
 std::expected<kv::command_batch, decode_error> codec<kv::command_batch>::decode(reader& r) {
-    const std::int64_t time = kv::decode_time(r);
-    const std::int64_t clock = time + kv::decode_time(r);
-    auto operations = r.value<std::vector<kv::operation>>();
-    if (!std::ranges::all_of(operations, kv::is_well_formed))
-        return r.fail(decode_errc::invalid_value);
-    return r.result(kv::command_batch(time, clock, std::move(operations)));
+    kv::command_batch batch;
+    batch.time_ = kv::decode_time(r);
+    batch.clock_ = batch.time_ + kv::decode_time(r);
+    const std::size_t size = r.count();
+    const std::size_t begin = r.offset();
+    kv::operation o;
+    for (std::size_t i = 0; i < size && r.count_memory(1, sizeof o); ++i) {
+        codec<kv::operation>::decode_into(r, o);
+        if (!r.ok() || !kv::is_well_formed(o)) return r.fail(decode_errc::invalid_value);
+        batch.count(o);
+    }
+    if (!r.ok()) return std::unexpected(r.error());
+    const std::span<const std::byte> bytes = r.read_since(begin);
+    batch.encoding_ = std::make_shared<const std::vector<std::byte>>(bytes.begin(), bytes.end());
+    return batch;
 }
 
 }  // namespace coterie::inline v0

@@ -32,27 +32,49 @@ class command_batch {
 public:
     command_batch() = default;
     /// Up to `time` all keys may end. The operations name their times by a clock that says `clock`.
-    command_batch(std::int64_t time, std::int64_t clock, std::vector<operation> operations);
+    command_batch(std::int64_t time, std::int64_t clock, const std::vector<operation>& operations);
 
     [[nodiscard]] std::int64_t time() const noexcept { return time_; }
     [[nodiscard]] std::int64_t clock() const noexcept { return clock_; }
-    [[nodiscard]] std::span<const operation> operations() const noexcept {
-        if (operations_ == nullptr) return {};
-        return *operations_;
-    }
-    /// What it owns, for the limits of the log.
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    /// Whether an operation may add to the keys.
+    [[nodiscard]] bool may_grow() const noexcept { return may_grow_; }
+    /// The size of the decoded operations, for the limits of the log. Nodes of earlier releases count the same.
     [[nodiscard]] std::size_t held_bytes() const noexcept { return held_bytes_; }
+
+    /// Decodes the operations in order, and calls `visit(span)` with at most so many at a time.
+    template <class Visit>
+    void in_groups(std::size_t most, Visit visit) const {
+        coterie::reader r(encoding(), coterie::detail::stored_limits());
+        std::vector<operation> group;
+        for (std::size_t left = size_; left > 0; left -= group.size()) {
+            group.resize(std::min(left, most));
+            for (operation& o : group) coterie::codec<operation>::decode_into(r, o);
+            visit(std::span<const operation>(group));
+        }
+    }
 
     friend bool operator==(const command_batch& a, const command_batch& b) {
         return a.time_ == b.time_ && a.clock_ == b.clock_ &&
-               std::ranges::equal(a.operations(), b.operations());
+               std::ranges::equal(a.encoding(), b.encoding());
     }
 
 private:
+    friend struct coterie::codec<command_batch>;
+
+    [[nodiscard]] std::span<const std::byte> encoding() const noexcept {
+        if (encoding_ == nullptr) return {};
+        return *encoding_;
+    }
+    void count(const operation& o);
+
     std::int64_t time_ = 0;
     std::int64_t clock_ = 0;
-    std::shared_ptr<const std::vector<operation>> operations_;
+    // The log keeps many batches and drops them at once. Decoded, each operation would be four allocations.
+    std::shared_ptr<const std::vector<std::byte>> encoding_;
+    std::size_t size_ = 0;
     std::size_t held_bytes_ = 0;
+    bool may_grow_ = false;
 };
 
 /// Texts and sets by key, as Redis has them.
@@ -65,6 +87,7 @@ public:
     using answer = std::vector<std::string>;  ///< a reply to each operation
     using in_memory = keyspace;  ///< A state on disk imports the snapshots of one in memory.
     static constexpr std::string_view backup_label = "kv keys";
+    static constexpr bool copies_on_write = true;  ///< So a snapshot is encoded on another thread.
 
     /// Keeps the keys in memory.
     keyspace() = default;
@@ -78,7 +101,7 @@ public:
     /// Returns the replies to commands that change nothing; TTL counts from `now`. A reply that would take them above
     /// `most_answer` is an error. In a transaction, so is each later reply with a value. Requires: no command is a write.
     [[nodiscard]] std::string read(std::span<const operation> commands, std::int64_t now) const;
-    /// Returns one step of a scan: see scan_order.
+    /// Returns one step of a scan: see scan_order.hpp.
     [[nodiscard]] key_page scan(std::uint64_t cursor, std::size_t count) const {
         return table().scan(cursor, count);
     }
@@ -93,13 +116,15 @@ public:
     [[nodiscard]] std::size_t size() const { return table().size(); }
 
     /// These are for `consensus::replicated`, too.
-    [[nodiscard]] static bool may_grow(const command& batch);
+    [[nodiscard]] static bool may_grow(const command& batch) { return batch.may_grow(); }
+    [[nodiscard]] std::size_t encoded_size() const { return memory_.encoded_size(); }
     [[nodiscard]] coterie::consensus::state_store* store() const {
         return disk_.has_value() ? &disk_->rows() : nullptr;
     }
     void prefetch(const command& batch) const {
         if (!disk_.has_value()) return;
-        for (const operation& o : batch.operations()) disk_->prefetch(o);
+        batch.in_groups(1,
+                        [this](std::span<const operation> one) { disk_->prefetch(one.front()); });
     }
     void reload() {
         if (disk_.has_value()) disk_->reload();
@@ -126,6 +151,7 @@ private:
     [[nodiscard]] const key_table& table() const {
         return disk_.has_value() ? static_cast<const key_table&>(*disk_) : memory_;
     }
+    void prefetch_in_memory(std::span<const operation> commands) const;
     [[nodiscard]] std::int64_t shifted(std::int64_t time) const;
     void read(const operation& o, std::int64_t now, std::size_t& room, std::string& reply) const;
     void write(const operation& o, std::string& reply);

@@ -2,24 +2,47 @@
 #include "kv/engines/raft/memory_table.hpp"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
+#include <coterie/core/detail/bits.hpp>
 #include <coterie/core/wire.hpp>
 
 #include "kv/engines/engine.hpp"
 #include "kv/engines/raft/key_table.hpp"
 #include "kv/engines/raft/keys_digest.hpp"
+#include "kv/engines/raft/scan_order.hpp"
+#include "kv/engines/raft/shared_index.hpp"
 
 namespace kv {
+
+namespace {
+
+/// Returns a number that sorts as the times do.
+std::uint64_t rank_of_time(std::int64_t time) {
+    return static_cast<std::uint64_t>(time) ^ std::uint64_t{1} << 63;
+}
+
+/// Returns the first bytes of a key as numbers that sort alike.
+std::array<std::uint64_t, 3> prefix_of_key(std::string_view key) {
+    std::array<std::uint64_t, 3> prefix{};
+    std::memcpy(prefix.data(), key.data(), std::min(key.size(), sizeof prefix));
+    if constexpr (std::endian::native == std::endian::little)
+        for (std::uint64_t& word : prefix) word = std::byteswap(word);
+    return prefix;
+}
+
+}  // namespace
 
 std::int64_t decode_time(coterie::reader& r) {
     constexpr std::int64_t most = std::int64_t{1} << 60;
@@ -29,126 +52,189 @@ std::int64_t decode_time(coterie::reader& r) {
     return 0;
 }
 
-memory_table::memory_table(const memory_table& other)
-    : key_table(other), entries_(other.entries_), deadlines_(other.deadlines_), time_(other.time_) {
-    for (const auto& [key, e] : entries_) order_.insert(key);
+// The lengths, the flag and an absent deadline take a byte or two each, and a deadline of our time six.
+std::size_t memory_table::entry::encoded_size() const {
+    return key.size() + text.size() + member_bytes + (deadline == 0 ? 5 : 10);
+}
+
+// --- reads ---
+
+std::size_t memory_table::size() const {
+    return entries_.size() - deadlines_.count_below(rank_of_time(time_) + 1);
+}
+
+const memory_table::entry* memory_table::find_live(std::string_view key) const {
+    const entry* const found = entries_.find(scan_position(key), key);
+    return found != nullptr && is_live(*found) ? found : nullptr;
 }
 
 std::optional<key_value> memory_table::find(std::string_view key) const {
-    const auto at = entries_.find(key);
-    if (at == entries_.end()) return std::nullopt;
-    const auto& [value, deadline] = at->second;
-    if (const set* const members = std::get_if<set>(&value))
-        return key_value{deadline, members->size(), {}};
-    return key_value{deadline, 0, std::get<std::string>(value)};
+    if (const entry* const found = find_live(key)) return found->value();
+    return std::nullopt;
+}
+
+void memory_table::prefetch(std::span<const std::uint64_t> positions) const {
+    entries_.prefetch(positions, [](const entry& e) {
+        constexpr std::size_t text_bytes = 128;  // The processor notices a longer read by itself.
+        coterie::detail::prefetch(e.key.data());
+        prefetch_all(std::span(e.text).first(std::min(e.text.size(), text_bytes)));
+    });
+}
+
+bool memory_table::has_deadline_by(std::int64_t time) const {
+    return !deadlines_.empty() && deadlines_.front().rank <= rank_of_time(time);
 }
 
 bool memory_table::has_ended(std::string_view key, std::int64_t now) const {
-    if (deadlines_.empty() || deadlines_.begin()->first > now) return false;
-    const auto at = entries_.find(key);
-    return at != entries_.end() && at->second.deadline != 0 && at->second.deadline <= now;
+    if (!has_deadline_by(now)) return false;
+    const entry* const found = find_live(key);
+    return found != nullptr && found->deadline != 0 && found->deadline <= now;
 }
 
 key_page memory_table::scan(std::uint64_t cursor, std::size_t count) const {
     key_page page;
-    page.cursor = order_.list(cursor, count, [&](std::string_view key) {
-        page.keys.push_back(
-            {std::string(key), std::holds_alternative<set>(entries_.find(key)->second.value)});
+    std::size_t bytes = 0;
+    entries_.visit_from(cursor, [&](std::uint64_t position, const entry& e) {
+        // No cursor lies between two keys of one position, so they share a page.
+        if ((page.keys.size() >= count || bytes >= scan_page_bytes) && position != cursor) {
+            page.cursor = position;
+            return false;
+        }
+        if (is_live(e)) page.keys.push_back({e.key, !e.members.empty()});
+        cursor = position;
+        bytes += e.key.size();
+        return true;
     });
     return page;
 }
 
 bool memory_table::contains(std::string_view key, const std::string& member) const {
-    return std::get<set>(entries_.find(key)->second.value).contains(member);
+    const entry* const set = find_live(key);
+    return set != nullptr && set->members.find(0, member) != nullptr;
 }
 
 void memory_table::each_member(std::string_view key, member_visitor visit) const {
-    for (const std::string& member : std::get<set>(entries_.find(key)->second.value))
-        if (!visit(member)) return;
+    if (const entry* const set = find_live(key))
+        set->members.visit_from(
+            0, [&](std::uint64_t /*rank*/, const name& member) { return visit(member.key); });
+}
+
+// --- writes ---
+
+// All changes of a key come here, so that its deadline and its size follow. One that has expired begins anew.
+template <class Change>
+void memory_table::change(const std::string& key, Change apply) {
+    const auto [e, is_new] = entries_.find_or_add(scan_position(key), key);
+    const std::int64_t deadline = e.deadline;
+    if (!is_new) bytes_ -= e.encoded_size();
+    if (!is_live(e)) e = {.key = key, .text = {}, .members = {}};
+    apply(e);
+    bytes_ += e.encoded_size();
+    ++writes_;
+    if (e.deadline == deadline) return;
+    if (deadline != 0) deadlines_.erase(rank_of_time(deadline), key);
+    if (e.deadline != 0) deadlines_.find_or_add(rank_of_time(e.deadline), key);
 }
 
 void memory_table::set_text(const std::string& key, const std::string& text,
                             std::optional<std::int64_t> deadline) {
-    const auto at = find_or_add(key);
-    at->second.value = text;
-    if (deadline.has_value()) set_deadline(at, *deadline);
-    pass_time(time_);  // The key may have ended already.
+    change(key, [&](entry& e) {
+        e.text = text;
+        e.members = {};
+        e.member_bytes = 0;
+        e.deadline = deadline.value_or(e.deadline);
+    });
 }
 
 void memory_table::set_deadline(const std::string& key, std::int64_t deadline) {
-    set_deadline(entries_.find(key), deadline);
-    pass_time(time_);
+    change(key, [&](entry& e) { e.deadline = deadline; });
 }
 
 bool memory_table::erase(const std::string& key) {
-    const auto at = entries_.find(key);
-    if (at == entries_.end()) return false;
-    erase(at);
-    return true;
+    const std::uint64_t position = scan_position(key);
+    const entry* const found = entries_.find(position, key);
+    if (found == nullptr) return false;
+    const bool was_live = is_live(*found);
+    bytes_ -= found->encoded_size();
+    if (found->deadline != 0) deadlines_.erase(rank_of_time(found->deadline), key);
+    entries_.erase(position, key);
+    return was_live;
 }
 
 std::size_t memory_table::change_set(const std::string& key, std::span<const std::string> members,
                                      bool inserts) {
-    const auto at = find_or_add(key);
-    if (!std::holds_alternative<set>(at->second.value)) at->second.value = set();
-    set& all = std::get<set>(at->second.value);
     std::size_t changed = 0;
-    for (const std::string& m : members)
-        changed += inserts ? static_cast<std::size_t>(all.insert(m).second) : all.erase(m);
-    if (all.empty()) erase(at);
+    bool is_empty = false;
+    change(key, [&](entry& e) {
+        std::size_t bytes = 0;
+        for (const std::string& member : members) {
+            const bool is_change =
+                inserts ? e.members.find_or_add(0, member).second : e.members.erase(0, member);
+            if (!is_change) continue;
+            ++changed;
+            bytes += member.size() + 1;
+        }
+        e.member_bytes = inserts ? e.member_bytes + bytes : e.member_bytes - bytes;
+        is_empty = e.members.empty();
+    });
+    if (is_empty) erase(key);
     return changed;
 }
 
-void memory_table::pass_time(std::int64_t now) {
-    time_ = std::max(time_, now);
-    while (!deadlines_.empty() && deadlines_.begin()->first <= time_)
-        erase(entries_.find(deadlines_.begin()->second));
+void memory_table::pass_time(std::int64_t now) { time_ = std::max(time_, now); }
+
+void memory_table::end_batch() {
+    for (std::size_t left = most_deleted_after(writes_); left > 0 && has_deadline_by(time_);
+         --left) {
+        const shared_value<name> expired = deadlines_.front().item;  // It outlives its slot.
+        erase(expired.read().key);
+    }
+    writes_ = 0;
 }
+
+// --- all keys ---
 
 void memory_table::copy_to(key_table& other) const {
     other.pass_time(time_);
-    for (const auto& [key, e] : entries_) {
-        if (const set* const members = std::get_if<set>(&e.value)) {
-            other.change_set(key, std::vector(members->begin(), members->end()), true);
-            other.set_deadline(key, e.deadline);
-        } else {
-            other.set_text(key, std::get<std::string>(e.value), e.deadline);
+    for (const entry* const e : sorted_by_key()) {
+        if (e->members.empty()) {
+            other.set_text(e->key, e->text, e->deadline);
+            continue;
         }
+        std::vector<std::string> members;
+        e->members.for_each([&](const name& member) { members.push_back(member.key); });
+        other.change_set(e->key, members, true);
+        other.set_deadline(e->key, e->deadline);
     }
     other.end_batch();
 }
 
 std::uint64_t memory_table::digest() const {
     std::uint64_t sum = digest_of_time(time_);
-    for (const auto& [key, e] : entries_) {
-        const std::uint64_t salt = salt_of_key(key);
-        if (const set* const members = std::get_if<set>(&e.value)) {
-            sum += digest_of_value(salt, {e.deadline, members->size(), {}});
-            for (const std::string& member : *members) sum += digest_of_member(salt, member);
-        } else {
-            sum += digest_of_value(salt, {e.deadline, 0, std::get<std::string>(e.value)});
-        }
-    }
+    entries_.for_each([&](const entry& e) {
+        if (!is_live(e)) return;
+        const std::uint64_t salt = salt_of_key(e.key);
+        sum += digest_of_value(salt, e.value());
+        e.members.for_each([&](const name& member) { sum += digest_of_member(salt, member.key); });
+    });
     return sum;
 }
 
-memory_table::entries::iterator memory_table::find_or_add(const std::string& key) {
-    const auto [at, is_new] = entries_.try_emplace(key);
-    if (is_new) order_.insert(at->first);
-    return at;
-}
-
-void memory_table::set_deadline(entries::iterator at, std::int64_t deadline) {
-    if (at->second.deadline == deadline) return;
-    if (at->second.deadline != 0) deadlines_.erase({at->second.deadline, at->first});
-    if (deadline != 0) deadlines_.emplace(deadline, at->first);
-    at->second.deadline = deadline;
-}
-
-void memory_table::erase(entries::iterator at) {
-    set_deadline(at, 0);
-    order_.erase(at->first);
-    entries_.erase(at);
+// The prefixes lie side by side, while each key would be a cache miss.
+std::vector<const memory_table::entry*> memory_table::sorted_by_key() const {
+    std::vector<std::pair<std::array<std::uint64_t, 3>, const entry*>> live;
+    live.reserve(entries_.size());
+    entries_.for_each([&](const entry& e) {
+        if (is_live(e)) live.emplace_back(prefix_of_key(e.key), &e);
+    });
+    std::ranges::sort(live, [](const auto& a, const auto& b) {
+        const auto order = a.first <=> b.first;
+        return order != 0 ? order < 0 : a.second->key < b.second->key;
+    });
+    std::vector<const entry*> sorted;
+    sorted.reserve(live.size());
+    for (const auto& [prefix, e] : live) sorted.push_back(e);
+    return sorted;
 }
 
 }  // namespace kv
@@ -156,19 +242,28 @@ void memory_table::erase(entries::iterator at) {
 namespace coterie::inline v0 {
 
 void codec<kv::memory_table>::encode(writer& w, const kv::memory_table& k) {
+    const auto sorted = k.sorted_by_key();
     w.svarint(k.time_);
-    w.varint(k.entries_.size());
-    for (const auto& [key, e] : k.entries_) {
-        w.string(key);
+    w.varint(sorted.size());
+    for (std::size_t i = 0; i < sorted.size(); ++i) {
+        // Entries lie all over the heap. Their strings can be fetched only after the entries themselves.
+        constexpr std::size_t ahead = 8;
+        if (i + 2 * ahead < sorted.size()) {
+            detail::prefetch(sorted[i + 2 * ahead]);
+            detail::prefetch(&sorted[i + 2 * ahead]->members);
+            detail::prefetch(sorted[i + ahead]->key.data());
+            detail::prefetch(sorted[i + ahead]->text.data());
+        }
+        const kv::memory_table::entry& e = *sorted[i];
+        w.string(e.key);
         w.svarint(e.deadline);
-        const auto* const members = std::get_if<kv::memory_table::set>(&e.value);
-        w.boolean(members != nullptr);
-        if (members == nullptr) {
-            w.string(std::get<std::string>(e.value));
+        w.boolean(!e.members.empty());
+        if (e.members.empty()) {
+            w.string(e.text);
             continue;
         }
-        w.varint(members->size());
-        for (const std::string& m : *members) w.string(m);
+        w.varint(e.members.size());
+        e.members.for_each([&](const auto& member) { w.string(member.key); });
     }
 }
 
@@ -184,29 +279,38 @@ std::expected<kv::memory_table, decode_error> codec<kv::memory_table>::decode(re
         return std::string(r.count_memory(text.size() + 1, 1) ? text : std::string_view());
     };
     k.time_ = kv::decode_time(r);
-    for (std::size_t left = r.count(4), i = 0; left > 0 && r.ok(); --left, ++i) {
-        std::string key = next(i == 0);
+    std::vector<kv::shared_index<memory_table::entry>::slot> entries;
+    std::vector<kv::shared_index<memory_table::name>::slot> deadlines;
+    for (std::size_t left = r.count(4); left > 0 && r.ok(); --left) {
+        memory_table::entry e;
+        e.key = next(entries.empty());
         const std::string_view last_key = last;
-        const std::int64_t deadline = r.svarint();
-        if (deadline != 0 && deadline <= k.time_) (void)r.fail(decode_errc::invalid_value);
-        constexpr std::size_t node = sizeof(memory_table::entries::value_type) + 4 * sizeof(void*);
-        if (!r.ok() || !r.count_memory(deadline == 0 ? 1 : 2, node)) break;
-        const auto at = k.entries_.try_emplace(k.entries_.end(), std::move(key));
-        k.order_.insert(at->first);
-        k.set_deadline(at, deadline);
-        if (!r.boolean()) {
-            at->second.value = r.value<std::string>();
-            continue;
+        e.deadline = r.svarint();
+        if (!k.is_live(e)) (void)r.fail(decode_errc::invalid_value);
+        if (!r.ok() || !r.count_memory(e.deadline == 0 ? 1 : 2, sizeof e + 3 * sizeof(void*)))
+            break;
+        if (r.boolean()) {
+            const std::size_t size = r.count();
+            if (size == 0) (void)r.fail(decode_errc::invalid_value);
+            if (!r.count_memory(size, sizeof(std::string) + 4 * sizeof(void*))) break;
+            for (std::size_t n = 0; n < size && r.ok(); ++n) {
+                const std::string member = next(n == 0);
+                e.members.find_or_add(0, member);
+                e.member_bytes += member.size() + 1;
+            }
+        } else {
+            e.text = r.value<std::string>();
         }
-        memory_table::set members;
-        const std::size_t size = r.count();
-        if (size == 0) (void)r.fail(decode_errc::invalid_value);
-        if (!r.count_memory(size, sizeof(std::string) + 4 * sizeof(void*))) break;
-        for (std::size_t n = 0; n < size && r.ok(); ++n)
-            members.emplace_hint(members.end(), next(n == 0));
-        at->second.value = std::move(members);
         last = last_key;
+        k.bytes_ += e.encoded_size();
+        if (e.deadline != 0)
+            deadlines.push_back(
+                {kv::rank_of_time(e.deadline), kv::shared_value(memory_table::name{e.key})});
+        const std::uint64_t position = kv::scan_position(e.key);
+        entries.push_back({position, kv::shared_value(std::move(e))});
     }
+    k.entries_ = decltype(k.entries_)(std::move(entries));
+    k.deadlines_ = decltype(k.deadlines_)(std::move(deadlines));
     return r.result(std::move(k));
 }
 

@@ -2,25 +2,24 @@
 #pragma once
 
 // The keys of the engine `raft` in memory. A snapshot holds all of them.
+//
+// No command does work in proportion to all keys. A copy shares them, and keys that expire become invisible at once and are
+// deleted by later entries of the log. Neither the encoding nor the digest shows how far that has come.
 
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <functional>
-#include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <variant>
+#include <vector>
 
 #include <coterie/core/wire.hpp>
 
 #include "kv/engines/engine.hpp"
 #include "kv/engines/raft/key_table.hpp"
-#include "kv/engines/raft/scan_order.hpp"
+#include "kv/engines/raft/shared_index.hpp"
 
 namespace kv {
 
@@ -29,15 +28,8 @@ namespace kv {
 
 class memory_table final : public key_table {
 public:
-    memory_table() = default;
-    memory_table(const memory_table& other);
-    memory_table(memory_table&&) = default;
-    memory_table& operator=(const memory_table& other) { return *this = memory_table(other); }
-    memory_table& operator=(memory_table&&) = default;
-    ~memory_table() override = default;
-
     [[nodiscard]] std::int64_t time() const override { return time_; }
-    [[nodiscard]] std::size_t size() const override { return entries_.size(); }
+    [[nodiscard]] std::size_t size() const override;
     [[nodiscard]] std::optional<key_value> find(std::string_view key) const override;
     [[nodiscard]] bool has_ended(std::string_view key, std::int64_t now) const override;
     [[nodiscard]] key_page scan(std::uint64_t cursor, std::size_t count) const override;
@@ -51,30 +43,48 @@ public:
     std::size_t change_set(const std::string& key, std::span<const std::string> members,
                            bool inserts) override;
     void pass_time(std::int64_t now) override;
+    void end_batch() override;
 
+    /// Fetches keys into the processor's cache, by their scan_position: the first `most_prefetched` of them.
+    void prefetch(std::span<const std::uint64_t> positions) const;
     /// Writes its time and all keys to an empty table.
     void copy_to(key_table& other) const;
     /// See keys_digest.hpp.
     [[nodiscard]] std::uint64_t digest() const;
+    /// Returns about the size of the encoding. Keys that have expired count until they are deleted.
+    [[nodiscard]] std::size_t encoded_size() const { return bytes_; }
 
 private:
     friend struct coterie::codec<memory_table>;
 
-    using set = std::set<std::string>;
-    struct entry {
-        std::variant<std::string, set> value;
-        std::int64_t deadline = 0;  // 0: none
+    struct name {
+        std::string key;
     };
-    using entries = std::map<std::string, entry, std::less<>>;
+    struct entry {
+        std::string key;
+        std::int64_t deadline = 0;  // 0: none
+        std::string text;
+        shared_index<name> members;  // A string has none. All have the rank 0, so they are sorted.
+        std::size_t member_bytes = 0;
 
-    entries::iterator find_or_add(const std::string& key);
-    void set_deadline(entries::iterator at, std::int64_t deadline);
-    void erase(entries::iterator at);
+        [[nodiscard]] key_value value() const { return {deadline, members.size(), text}; }
+        [[nodiscard]] std::size_t encoded_size() const;
+    };
 
-    entries entries_;
-    scan_order order_;  // of the keys in `entries_`
-    std::set<std::pair<std::int64_t, std::string>> deadlines_;
+    [[nodiscard]] bool is_live(const entry& e) const {
+        return e.deadline == 0 || e.deadline > time_;
+    }
+    [[nodiscard]] const entry* find_live(std::string_view key) const;
+    [[nodiscard]] bool has_deadline_by(std::int64_t time) const;
+    [[nodiscard]] std::vector<const entry*> sorted_by_key() const;
+    template <class Change>
+    void change(const std::string& key, Change apply);
+
+    shared_index<entry> entries_;   // by scan_position
+    shared_index<name> deadlines_;  // by deadline
     std::int64_t time_ = 0;
+    std::size_t bytes_ = 0;
+    std::size_t writes_ = 0;  // in this batch
 };
 
 }  // namespace kv
