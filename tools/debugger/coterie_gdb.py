@@ -72,10 +72,13 @@ def unshared(value):
     return value["node_"]["value"] if is_shared else value
 
 
+def own_or_shared(value):
+    return unshared(value["shared_"]) if value["shared_"]["node_"] else value["own_"]
+
+
 def store(value):
     """The store of a value over dots: its own, or the one that it shares with a map."""
-    state = value["state_"]
-    return unshared(state["shared_"]) if state["shared_"]["node_"] else state["own_"]
+    return own_or_shared(value["state_"])
 
 
 def rows(table):
@@ -125,7 +128,7 @@ def keyed(stores):
 
 def rw_elements(stores):
     """The elements of an rw_set: all marks that each has are adds."""
-    return (key for key, marks in keyed(stores) if all(mark["value"] for mark in rows(marks["entries_"])))
+    return (key for key, marks in keyed(stores) if all(mark["held_value"] for mark in rows(marks["entries_"])))
 
 
 # --- how each type is printed --------------------------------------------------------------------------
@@ -240,10 +243,13 @@ def hybrid(word):
 
 
 def causal_context(value):
+    parts = own_or_shared(value)
+    cloud = parts["cloud"]
+    chunks = items(unshared(cloud["split_"])["chunks"]) if cloud["split_"]["node_"] else [cloud["flat_"]]
     runs = {}
-    for replica, counter in counters(value["seen_"]["seen_"]):
+    for replica, counter in counters(parts["seen"]["seen_"]):
         runs.setdefault(text(replica), []).append((1, int(counter)))
-    for run in items(value["cloud_"]):
+    for run in (run for chunk in chunks for run in items(chunk)):
         runs.setdefault(text(run["replica"]), []).append((int(run["first"]), int(run["last"])))
     return Text("{%s}" % ", ".join(
         f"{replica}: {' '.join(str(first) if first == last else f'{first}-{last}' for first, last in all_runs)}"
@@ -297,18 +303,19 @@ def dot_values(value):
     entries = list(rows(value["entries_"]))
     kind = str(value.type.strip_typedefs().template_argument(0).strip_typedefs())
     if "::count_share<" in kind:
-        shares = [entry["value"]["counts"]["_M_elems"] for entry in entries]
+        shares = [entry["held_value"]["counts"]["_M_elems"] for entry in entries]
         has_down = bool(shares) and shares[0].type.strip_typedefs().range()[1] == 1
         counted = sum(int(share[0]) - (int(share[1]) if has_down else 0) for share in shares)
-        carried = [unshared(entry["value"]["carried"]) for entry in entries if entry["value"]["carried"]["node_"]]
+        carried = [unshared(entry["held_value"]["carried"]) for entry in entries
+                   if entry["held_value"]["carried"]["node_"]]
         if has_down:
             return Text(str(counted + joined(c["up_"] for c in carried) - joined(c["down_"] for c in carried)))
         return Text(str(counted + joined(carried)))
     if kind.endswith("::nothing"):
         return Text(f"marked by {len(entries)}")
     if len(entries) == 1:
-        return Text(text(entries[0]["value"]))
-    return Set("values", (entry["value"] for entry in entries))
+        return Text(text(entries[0]["held_value"]))
+    return Set("values", (entry["held_value"] for entry in entries))
 
 
 def keyed_stores(value):
@@ -345,7 +352,7 @@ PRINTERS = {
     "crdt::bounded_counter": bounded_counter,
     "crdt::lww_register": lww_register,
     "crdt::mv_register": lambda v: Set(
-        "mv_register", (entry["value"] for entry in rows(store(v)["entries_"]))),
+        "mv_register", (entry["held_value"] for entry in rows(store(v)["entries_"]))),
     "crdt::max_register": extreme_register,
     "crdt::min_register": extreme_register,
     "crdt::ew_flag": lambda v: Text("enabled" if is_marked(v) else "disabled"),
