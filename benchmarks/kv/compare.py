@@ -4,9 +4,10 @@
 
     compare.py build/examples/bin/kv --load build/examples/benchmarks/load
 
-Prints two tables in Markdown. Each number is the median of several rounds, and the systems take turns in each round, so that
+Prints two tables of throughput in Markdown, and then the tail latencies of tail.py.
+Each number is the median of several rounds, and the systems take turns in each round, so that
 a busy machine slows all of them. System calls and syncs are counted in a run of their own, since counting makes a program slow.
-etcd and kv get the same load from load.go, each in its native protocol. etcd's HTTP gateway, which `kv load --etcd` uses, would
+etcd and kv get the same load from the program in load/, each in its native protocol. etcd's HTTP gateway, which `kv load --etcd` uses, would
 add JSON and a second hop to one side only.
 Every server listens on loopback, on a free port, and has ended when this program ends.
 """
@@ -147,10 +148,11 @@ def benchmark(port, test, pipeline, requests):
     return values[0], values[3]  # rps, avg, min, p50
 
 
-def load(program, servers, seconds, connections, depth, reads=False):
-    """What load.go measures: `rate` a second, `median_ms`, and all `requests` with those of the warm-up."""
+def load(program, servers, seconds, connections, depth, reads=False, flags=()):
+    """What load/main.go prints: `rate` a second, quantiles such as `median_ms`, and all `requests` with those of the warm-up."""
     command = [program, "-protocol", "grpc" if servers.speaks == "etcd" else "resp", f"-connections={connections}",
-               f"-depth={depth}", f"-seconds={seconds}", f"-reads={reads}", *(f"127.0.0.1:{port}" for port in servers.ports)]
+               f"-depth={depth}", f"-seconds={seconds}", f"-reads={reads}", *flags,
+               *(f"127.0.0.1:{port}" for port in servers.ports)]
     ran = subprocess.run(command, capture_output=True, text=True)
     if ran.returncode != 0:
         sys.exit(f"{servers.name}: {ran.stderr.strip()}")
@@ -276,12 +278,15 @@ def compare_with_etcd(options, folders):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("kv", type=lambda p: pathlib.Path(p).resolve(), help="the program, built with optimisation")
-    parser.add_argument("--load", type=lambda p: pathlib.Path(p).resolve(), help="the program of load.go, for the table of etcd")
+    parser.add_argument("--load", type=lambda p: pathlib.Path(p).resolve(), help="the program of load/, for the table of etcd")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--requests", type=int, default=20000, help="of each measurement with redis-benchmark")
     parser.add_argument("--seconds", type=int, default=5, help="of each measurement beside etcd")
-    parser.add_argument("--only", choices=["redis", "etcd"])
-    options = parser.parse_args()
+    parser.add_argument("--only", choices=["redis", "etcd", "tail"], help="default all three")
+    parser.epilog = "--only tail also takes --megabytes (100), --value-bytes (1000) and --expiring (300000)."
+    options, of_tail = parser.parse_known_args()
+    if of_tail and options.only != "tail":
+        parser.error(f"unrecognized arguments, or ones that need --only tail: {' '.join(of_tail)}")
     missing = [p for p in ("redis-server", "redis-benchmark", "etcd", "perf") if not shutil.which(p)]
     if missing:
         sys.exit(f"compare.py needs: {' '.join(missing)}")
@@ -289,13 +294,18 @@ def main():
         sys.exit(f"{options.kv}: no such program")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # An exception stops the servers.
     with Folders() as folders:
-        if options.only != "etcd":
+        if options.only in (None, "redis"):
             compare_with_redis(options, folders)
         if options.only == "redis":
             return
         if options.load is None or not options.load.is_file():
-            sys.exit("\nskipped etcd: expected --load with the program of load.go, which `./dev bench kv` builds")
-        compare_with_etcd(options, folders)
+            sys.exit("\nskipped etcd: expected --load with the program of load/, which `./dev bench kv` builds")
+        if options.only != "tail":
+            compare_with_etcd(options, folders)
+    if options.only != "etcd":
+        sys.stdout.flush()
+        tail = pathlib.Path(__file__).with_name("tail.py")
+        os.execv(sys.executable, [sys.executable, tail, options.kv, "--load", options.load, f"--rounds={options.rounds}", *of_tail])
 
 
 if __name__ == "__main__":

@@ -8,10 +8,10 @@
 
 uuid   uuids.cpp times each library by the same loop, in processor time.
 raft   etcd_raft.go repeats the work of consensus/raft_bench.cpp on etcd's Raft core, in processor time.
-etcd   kv/load.go drives kv by RESP and etcd by its gRPC client. Writes are synced, and reads are linearizable.
+etcd   kv/load drives kv by RESP and etcd by its gRPC client. Writes are synced, and reads are linearizable.
        A row marked "multiplexed" has equal requests in flight, but gives etcd only one connection to each node.
 redis  redis-benchmark drives one node of kv, and redis-server with `appendfsync always`. Each load of SET is long
-       enough for kv to take snapshots.
+       enough for kv to take snapshots. The processor time is that of the server, in user and kernel mode.
 
 Each round measures both sides, one right after the other, and gives a ratio. The table has the medians, and the range
 of the ratios. A peer that is missing is named below the table. The servers listen on free ports of loopback and have
@@ -44,9 +44,10 @@ RAFT_LOADS = (("commits, 1 at a time", 1, 16), ("commits, 64 at a time", 64, 16)
               ("commits, 1,024 at a time", 1024, 16), ("commits of 100 letters, 64 at a time", 64, 100))
 UUID_LIBRARIES = {"Boost.UUID": "CMake found no Boost with from_chars; ./dev installs one with micromamba",
                   "libuuid": "CMake did not find it (uuid-dev, pkg-config)"}
-# Requests of redis-benchmark for each of Bench.seconds. So many SETs exceed the 16 MiB between two snapshots of kv.
-REDIS_REQUESTS = 200_000
-TARGETS = {("Boost.UUID", "to_chars"): 1.0}
+# Requests of redis-benchmark for each of Bench.seconds. So many SETs exceed the 64 MiB between two snapshots of kv.
+REDIS_REQUESTS = 400_000
+TARGETS = {("Boost.UUID", "to_chars"): 1.0, ("Boost.UUID", "parse"): 1 / 0.9}
+PROCESSOR_TARGET = 1 / 1.25
 
 
 @dataclasses.dataclass(frozen=True)
@@ -72,6 +73,15 @@ def output_of(*command: object) -> str:
 
 def snapshots_of(servers: compare.Servers) -> set[pathlib.Path]:
     return set(servers.folder.rglob("*.snapshot"))
+
+
+def processor_ns(servers: compare.Servers) -> float:
+    """The user and system time so far, of all threads and of ended children: redis-server forks to rewrite its log."""
+    ticks = 0
+    for process in servers.processes:
+        after_name = pathlib.Path(f"/proc/{process.pid}/stat").read_text().rpartition(")")[2].split()
+        ticks += sum(map(int, after_name[11:15]))  # utime, stime, cutime and cstime of proc(5)
+    return ticks * 1e9 / os.sysconf("SC_CLK_TCK")
 
 
 @dataclasses.dataclass
@@ -113,8 +123,16 @@ class Bench:
     def uuid(self) -> Samples:
         if not self.has(" and ".join(UUID_LIBRARIES), ["uuid_peers"], []):
             return
-        entries = self.google_benchmark("uuid_peers", f"--benchmark_min_time={self.seconds / 100}",
-                                        "--benchmark_repetitions=5", "--benchmark_enable_random_interleaving=true")
+        yield from self.uuid_rows("uuid_peers", "UUID")
+        with_avx2 = "UUID with -march=x86-64-v3"
+        if "avx2" not in pathlib.Path("/proc/cpuinfo").read_text().split():
+            self.skipped[with_avx2] = "this processor lacks AVX2"
+        elif self.has(with_avx2, ["uuid_peers_v3"], []):
+            yield from self.uuid_rows("uuid_peers_v3", with_avx2)
+
+    def uuid_rows(self, program: str, title: str) -> Samples:
+        entries = self.google_benchmark(program, f"--benchmark_min_time={self.seconds / 400}",
+                                        "--benchmark_repetitions=21", "--benchmark_enable_random_interleaving=true")
         ns = {entry["run_name"]: entry["cpu_time"] * NANOSECONDS[entry["time_unit"]]
               for entry in entries if entry.get("aggregate_name") == "median"}
         for library, why in UUID_LIBRARIES.items():
@@ -124,7 +142,7 @@ class Bench:
             for name in names:
                 peer, work = name.split("/")
                 target = TARGETS.get((library, work))
-                yield Row(f"UUID: {work}", peer, "ns", target), ns[f"coterie/{work}"], ns[name]
+                yield Row(f"{title}: {work}", peer, "ns", target), ns[f"coterie/{work}"], ns[name]
 
     def raft(self) -> Samples:
         if not self.has("etcd's Raft core", ["consensus_bench", "etcd_raft"], []):
@@ -168,23 +186,27 @@ class Bench:
             return
         peer = f"redis-server {compare.version_of('redis-server')}"
         loads = [(test, depth) for depth in (1, 16) for test in ("set", "get")]
-        # Both get the same number of requests, so that a GET finds its key as often in one as in the other.
-        requests = round(self.seconds * REDIS_REQUESTS)
 
-        def rates(started: compare.Servers, takes_snapshots: bool) -> list[float]:
+        def rates(started: compare.Servers, takes_snapshots: bool) -> list[tuple[float, float]]:
             measured = []
             with started as servers:
                 compare.benchmark(servers.ports[0], "set", 1, 500)  # the warm-up
                 for test, depth in loads:
                     before = snapshots_of(servers)
-                    measured.append(compare.benchmark(servers.ports[0], test, depth, requests)[0])
+                    # Both get as many requests, so that a GET finds its key as often in one as in the other.
+                    requests = round(self.seconds * REDIS_REQUESTS) * (1 if depth == 1 else 4)
+                    spent = processor_ns(servers)
+                    rate = compare.benchmark(servers.ports[0], test, depth, requests)[0]
+                    measured.append((rate, (processor_ns(servers) - spent) / requests))
                     if takes_snapshots and test == "set" and snapshots_of(servers) <= before:
                         sys.exit(f"kv took no snapshot during {requests:,} SETs; raise REDIS_REQUESTS")
             return measured
         both = self.in_turn(lambda: rates(self.start_kv(1), takes_snapshots=True),
                             lambda: rates(compare.start_redis(self.folders.make(), "always"), takes_snapshots=False))
         for (test, depth), ours, theirs in zip(loads, *both):
-            yield Row(f"kv: {test.upper()}, {describe(1, 50, depth)}", peer, "1/s"), ours, theirs
+            work = f"kv: {test.upper()}, {describe(1, 50, depth)}"
+            yield Row(work, peer, "1/s"), ours[0], theirs[0]
+            yield Row(f"{work}, processor time", peer, "ns", PROCESSOR_TARGET), ours[1], theirs[1]
 
 
 GROUPS = {"uuid": Bench.uuid, "raft": Bench.raft, "etcd": Bench.etcd, "redis": Bench.redis}
