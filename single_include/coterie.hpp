@@ -1915,7 +1915,7 @@ private:
         if (!is_split() || c <= first_empty) return last;
         auto& all = split_.edit().chunks;
         all.erase(nth(all, first_empty), nth(all, c));
-        if (size() == 0) split_ = {};
+        if (all.empty()) split_ = {};
         return last;
     }
 
@@ -13100,7 +13100,8 @@ struct count_share {
     coterie::detail::copy_on_write<Value> carried;
 
     void carry(Value counter) {
-        if (!(counter == Value())) carried = copy_on_write<Value>(std::move(counter));
+        if (!(counter == Value()))
+            carried = coterie::detail::copy_on_write<Value>(std::move(counter));
     }
 
     [[nodiscard]] bool carries_others(const typename Value::replica_type& r) const {
@@ -13189,7 +13190,8 @@ template <shareable Value, replica_name Replica>
         share.counts[i] = own.saturated();
         if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
             own.add(old);
-            if (!share.carried.has_value()) share.carried = copy_on_write<Value>(Value());
+            if (!share.carried.has_value())
+                share.carried = coterie::detail::copy_on_write<Value>(Value());
             counter_access::tables(share.carried.edit())[i]->raise(r, old);
         }
         if (!own.fits()) return false;

@@ -195,7 +195,7 @@ private:
         if (!is_split() || c <= first_empty) return last;
         auto& all = split_.edit().chunks;
         all.erase(nth(all, first_empty), nth(all, c));
-        if (size() == 0) split_ = {};
+        if (all.empty()) split_ = {};
         return last;
     }
 

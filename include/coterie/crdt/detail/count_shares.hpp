@@ -63,7 +63,8 @@ struct count_share {
 
     /// Sets the carried counter. Requires: there is none.
     void carry(Value counter) {
-        if (!(counter == Value())) carried = copy_on_write<Value>(std::move(counter));
+        if (!(counter == Value()))
+            carried = coterie::detail::copy_on_write<Value>(std::move(counter));
     }
 
     /// Returns whether it carries counts of another replica than `r`.
@@ -160,7 +161,8 @@ template <shareable Value, replica_name Replica>
         share.counts[i] = own.saturated();
         if (const std::uint64_t old = carries ? old_tables[i]->at(r) : 0) {
             own.add(old);
-            if (!share.carried.has_value()) share.carried = copy_on_write<Value>(Value());
+            if (!share.carried.has_value())
+                share.carried = coterie::detail::copy_on_write<Value>(Value());
             counter_access::tables(share.carried.edit())[i]->raise(r, old);
         }
         if (!own.fits()) return false;

@@ -166,7 +166,9 @@ private:
             return timer_.set(*when_);
         }
         // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
-        asio::post(on_, [self = shared_from_this()] {
+        asio::post(on_, [alarm = weak_from_this()] {
+            const auto self = alarm.lock();
+            if (self == nullptr) return;
             self->is_posted_ = false;
             self->ring_if_due();
         });
