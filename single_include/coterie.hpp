@@ -1598,8 +1598,8 @@ constexpr void store(T value, std::byte* to) noexcept {
 inline void prefetch(const void* at) noexcept {
 #ifdef __GNUC__
     __builtin_prefetch(at);
-    __asm__ __volatile__(
-        "");
+
+    __asm__ __volatile__("");
 #else
     (void)at;
 #endif
@@ -1735,9 +1735,10 @@ std::size_t count_leading(const Array& elements, Property has_it) {
 template <class Array, class Property>
 [[gnu::flatten]] std::size_t count_leading_branchless(const Array& elements, Property has_it) {
     std::size_t first = 0;
-    for (std::size_t size = elements.size(); size != 0; size /= 2)
-        first +=
-            (size - size / 2) & (0 - static_cast<std::size_t>(has_it(elements[first + size / 2])));
+    for (std::size_t size = elements.size(); size != 0; size /= 2) {
+        const std::size_t mask = 0 - static_cast<std::size_t>(has_it(elements[first + size / 2]));
+        first += (size - size / 2) & mask;
+    }
     return first;
 }
 
@@ -1812,9 +1813,9 @@ public:
     }
 
     bool insert(const Range& added) {
-        if (is_split() ||
-            !(flat_.empty() || is_before(flat_.back(), added.replica, added.first - 1)))
-            return join(added);
+        if (is_split()) return join(added);
+        const bool is_last = empty() || is_before(flat_.back(), added.replica, added.first - 1);
+        if (!is_last) return join(added);
         flat_.reserve(2);
         flat_.push_back(added);
         return true;
@@ -1937,8 +1938,8 @@ private:
 
     mutable chunk flat_;
     coterie::detail::copy_on_write<pieces> split_;
-    mutable std::atomic<bool> is_exposed_ =
-        false;
+
+    mutable std::atomic<bool> is_exposed_ = false;
     mutable std::atomic<bool> is_locked_ = false;
 };
 
@@ -3856,7 +3857,8 @@ void causal_context<Replica>::merge(const causal_context& other) {
     if (&theirs == &events) return;
 
     constexpr std::size_t few = 8;
-    if ((events.cloud.is_exposed() ? other.range_count() : theirs.seen.size()) <= few)
+    const std::size_t few_ranges = few + (events.cloud.is_exposed() ? 0 : events.cloud.size() / 16);
+    if (theirs.seen.size() <= few && theirs.cloud.size() <= few_ranges)
         return other.for_each_range([this](const range& r) { insert_range(r); });
     events.seen.merge(theirs.seen);
 
@@ -14685,8 +14687,8 @@ public:
         return mask;
     }
 
-    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& slots) const noexcept {
-        return number > first_gap() || slots.any_from(slot_of(contiguous_ + 1));
+    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& mask) const noexcept {
+        return number > first_gap() || mask.any_from(slot_of(contiguous_ + 1));
     }
 
     [[nodiscard]] bool is_nothing() const noexcept {
@@ -14718,9 +14720,8 @@ struct replica_walk {
         for (int steps = 0; at < names.size(); ++steps) {
             if (names[at] == r) return {context, r, seen.counters()[at]};
             if (r < names[at]) break;
-            at = steps < 4 ? at + 1
-                           : coterie::detail::count_leading(
-                                 names, [&r](const Replica& x) { return x < r; });
+            const auto is_before = [&r](const Replica& name) { return name < r; };
+            at = steps < 4 ? at + 1 : coterie::detail::count_leading(names, is_before);
         }
         return {context, r, 0};
     }
@@ -50950,14 +50951,14 @@ struct snapshot_encoding {
     std::vector<std::byte> bytes;
 };
 
+template <class T>
+concept has_trailing_bytes =
+    std::same_as<decltype(codec<T>::trailing_bytes), std::vector<std::byte> T::* const>;
+
 template <class Snapshot>
 snapshot_encoding encode_snapshot(Snapshot& snapshot) {
     snapshot_encoding encoded;
-    if constexpr (requires {
-                      {
-                          codec<Snapshot>::trailing_bytes
-                      } -> std::same_as<std::vector<std::byte> Snapshot::* const&>;
-                  }) {
+    if constexpr (has_trailing_bytes<Snapshot>) {
         std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
         if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
     }

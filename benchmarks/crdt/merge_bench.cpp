@@ -115,9 +115,9 @@ auto update_number(coterie::crdt::or_set<T>& set, const replica_id& writer, std:
     return set.add(writer, bench::element<T>(i));
 }
 
-using counter_map = coterie::crdt::or_map<std::string, coterie::crdt::pn_counter<>>;
+using named_counters = coterie::crdt::or_map<std::string, coterie::crdt::pn_counter<>>;
 
-auto update_number(counter_map& map, const replica_id& writer, std::size_t i) {
+auto update_number(named_counters& map, const replica_id& writer, std::size_t i) {
     const auto key = bench::element<std::string>(bench::element<std::uint64_t>(i) % 1'000);
     return map.update(writer, key, [&](auto& counter) { return counter.increment(writer); });
 }
@@ -171,7 +171,7 @@ void compare_orders(benchmark::State& state, std::size_t size) {
     bench::sweep("or_set<u64>, shuffled", {1'000, 100'000}, compare_orders<or_set<std::uint64_t>>);
     bench::sweep("or_set<string>, shuffled", {1'000, 100'000}, compare_orders<or_set<std::string>>);
     bench::sweep("or_map<string, pn_counter>, shuffled", {1'000, 100'000},
-                 compare_orders<counter_map>);
+                 compare_orders<named_counters>);
     return true;
 }();
 

@@ -283,7 +283,8 @@ void causal_context<Replica>::merge(const causal_context& other) {
     if (&theirs == &events) return;
     // An insertion may move all replicas after it, and in one array also all ranges.
     constexpr std::size_t few = 8;
-    if ((events.cloud.is_exposed() ? other.range_count() : theirs.seen.size()) <= few)
+    const std::size_t few_ranges = few + (events.cloud.is_exposed() ? 0 : events.cloud.size() / 16);
+    if (theirs.seen.size() <= few && theirs.cloud.size() <= few_ranges)
         return other.for_each_range([this](const range& r) { insert_range(r); });
     events.seen.merge(theirs.seen);
     // Each range once more, since the vector may have caught up with it.

@@ -90,9 +90,9 @@ public:
 
     /// Returns: whether an event was new.
     bool insert(const Range& added) {
-        if (is_split() ||
-            !(flat_.empty() || is_before(flat_.back(), added.replica, added.first - 1)))
-            return join(added);
+        if (is_split()) return join(added);
+        const bool is_last = empty() || is_before(flat_.back(), added.replica, added.first - 1);
+        if (!is_last) return join(added);
         flat_.reserve(2);  // Most deltas name one event, and the one that it replaces.
         flat_.push_back(added);
         return true;
@@ -218,8 +218,8 @@ private:
 
     mutable chunk flat_;                            // Beside chunks it is empty, or a copy of them.
     coterie::detail::copy_on_write<pieces> split_;  // It is never shared, but is freed out of line.
-    mutable std::atomic<bool> is_exposed_ =
-        false;  // It stays with the object, as the reference does.
+    // This stays with the object, as the reference does.
+    mutable std::atomic<bool> is_exposed_ = false;
     mutable std::atomic<bool> is_locked_ = false;
 };
 

@@ -63,8 +63,8 @@ constexpr void store(T value, std::byte* to) noexcept {
 inline void prefetch(const void* at) noexcept {
 #ifdef __GNUC__
     __builtin_prefetch(at);
-    __asm__ __volatile__(
-        "");  // Or g++ removes a function that only prefetches, as one without effect.
+    // Without this, g++ removes a function that only prefetches, as one without effect.
+    __asm__ __volatile__("");
 #else
     (void)at;
 #endif

@@ -27,9 +27,10 @@ std::size_t count_leading(const Array& elements, Property has_it) {
 template <class Array, class Property>
 [[gnu::flatten]] std::size_t count_leading_branchless(const Array& elements, Property has_it) {
     std::size_t first = 0;
-    for (std::size_t size = elements.size(); size != 0; size /= 2)
-        first +=
-            (size - size / 2) & (0 - static_cast<std::size_t>(has_it(elements[first + size / 2])));
+    for (std::size_t size = elements.size(); size != 0; size /= 2) {
+        const std::size_t mask = 0 - static_cast<std::size_t>(has_it(elements[first + size / 2]));
+        first += (size - size / 2) & mask;
+    }
     return first;
 }
 

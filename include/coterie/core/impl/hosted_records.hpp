@@ -76,16 +76,16 @@ struct snapshot_encoding {
     std::vector<std::byte> bytes;
 };
 
-/// A codec may name the member that it writes last, by `writer::bytes`. A large one is then moved out of the snapshot,
-/// since a copy would pause the host for as long as the encoding of a state does.
+/// A codec may name the member that it writes last, by `writer::bytes`. A name that it inherits does not count.
+template <class T>
+concept has_trailing_bytes =
+    std::same_as<decltype(codec<T>::trailing_bytes), std::vector<std::byte> T::* const>;
+
+/// Moves large trailing bytes out of the snapshot, since a copy would pause the host as the encoding of a state does.
 template <class Snapshot>
 snapshot_encoding encode_snapshot(Snapshot& snapshot) {
     snapshot_encoding encoded;
-    if constexpr (requires {
-                      {
-                          codec<Snapshot>::trailing_bytes
-                      } -> std::same_as<std::vector<std::byte> Snapshot::* const&>;
-                  }) {
+    if constexpr (has_trailing_bytes<Snapshot>) {
         std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
         if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
     }

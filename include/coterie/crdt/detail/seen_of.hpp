@@ -46,8 +46,8 @@ public:
     }
 
     /// Returns false if the version vector alone has all these slots. Requires: number >= first_gap().
-    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& slots) const noexcept {
-        return number > first_gap() || slots.any_from(slot_of(contiguous_ + 1));
+    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& mask) const noexcept {
+        return number > first_gap() || mask.any_from(slot_of(contiguous_ + 1));
     }
 
     [[nodiscard]] bool is_nothing() const noexcept {
@@ -82,9 +82,8 @@ struct replica_walk {
         for (int steps = 0; at < names.size(); ++steps) {
             if (names[at] == r) return {context, r, seen.counters()[at]};
             if (r < names[at]) break;
-            at = steps < 4 ? at + 1
-                           : coterie::detail::count_leading(
-                                 names, [&r](const Replica& x) { return x < r; });
+            const auto is_before = [&r](const Replica& name) { return name < r; };
+            at = steps < 4 ? at + 1 : coterie::detail::count_leading(names, is_before);
         }
         return {context, r, 0};
     }
