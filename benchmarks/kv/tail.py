@@ -170,6 +170,7 @@ def main() -> None:
                 print(f"round {number + 1} of {options.rounds}: {system}", file=sys.stderr)
                 for name, phase in bench.phases(system, rate).items():
                     results.setdefault(name, {}).setdefault(system, []).append(phase)
+                    print(f"  {name}: p99.9 {phase.latency['p999_ms']:,.1f} ms", file=sys.stderr)
             systems.reverse()
 
     print(f"\nPeak writes a second: kv {peaks['kv']:,.0f}, etcd {compare.version_of('etcd')} {peaks['etcd']:,.0f}. "

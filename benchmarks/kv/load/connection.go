@@ -34,9 +34,21 @@ func dialGrpc(address string) connection {
 	return grpcConnection{client}
 }
 
+// etcd may shed writes while it deletes many keys. They are retried, and the wait counts as their latency.
 func (c grpcConnection) put(key, value string) {
-	_, err := c.client.Put(context.Background(), key, value)
-	check(err)
+	for {
+		_, err := c.client.Put(context.Background(), key, value)
+		if err == nil || !isOverload(err) {
+			check(err)
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+// etcd 3.4 sends some of these without a status code.
+func isOverload(err error) bool {
+	return strings.Contains(err.Error(), "too many requests") || strings.Contains(err.Error(), "request timed out")
 }
 
 func (c grpcConnection) get(key string) []byte {

@@ -5,7 +5,7 @@
 //	load -protocol resp|grpc [flags] HOST:PORT...
 //
 // Each store is spoken to in its native protocol, etcd by its own gRPC client. Everything above the protocol is shared, so
-// both get the same keys, values, connections and requests in flight. A request that fails ends the program.
+// both get the same keys, values, connections and requests in flight. Any failure but an overload ends the program.
 package main
 
 import (
