@@ -14457,6 +14457,11 @@ public:
         return all != 0;
     }
 
+    constexpr void reset_before(std::size_t slot) noexcept {
+        for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
+        words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
+    }
+
     [[nodiscard]] constexpr std::size_t last() const noexcept {
         std::size_t w = word_count - 1;
         while (words_[w] == 0) --w;
@@ -14687,8 +14692,13 @@ public:
         return mask;
     }
 
-    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& mask) const noexcept {
-        return number > first_gap() || mask.any_from(slot_of(contiguous_ + 1));
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] block_mask unseen(std::uint64_t number,
+                                                       const block_mask& alive) const noexcept {
+        const std::size_t first = number == first_gap() ? slot_of(contiguous_ + 1) : 0;
+        if (!alive.any_from(first)) return {};
+        block_mask rest = alive;
+        rest.reset_before(first);
+        return cloud_.empty() ? rest : rest & ~block(number);
     }
 
     [[nodiscard]] bool is_nothing() const noexcept {
@@ -15083,11 +15093,8 @@ private:
                 at = place_of(b.replica, seen.first_gap());
                 continue;
             }
-            if (seen.may_lack(b.number, b.dots.alive())) {
-                const block_mask unseen =
-                    seen.is_nothing() ? b.dots.alive() : b.dots.alive() & ~seen.block(b.number);
-                if (unseen.any()) f(*at, unseen);
-            }
+            if (const block_mask rest = seen.unseen(b.number, b.dots.alive()); rest.any())
+                f(*at, rest);
             ++at;
         }
     }
@@ -15104,8 +15111,13 @@ private:
                 if (!other.is_at(beside, b)) beside = other.seek(beside, b.replica, b.number);
                 const block* const kept =
                     other.is_at(beside, b) ? &other.blocks_[*beside++] : nullptr;
-                if (kept == nullptr || kept->dots.alive() != b.dots.alive())
-                    report_lost(*own, kept, replicas.seek(b.replica), f);
+                const block_mask& alive = b.dots.alive();
+                if (kept != nullptr && !(alive & ~kept->dots.alive()).any()) continue;
+                const seen_of<Replica> seen = replicas.seek(b.replica);
+                if (seen.is_nothing()) continue;
+                block_mask lost = alive & seen.block(b.number);
+                if (kept != nullptr) lost = lost & ~kept->dots.alive();
+                if (lost.any()) f(*own, lost);
             }
         };
 
@@ -15114,17 +15126,6 @@ private:
             own = seek(own, range.replica, block_number(range.first));
             visit_until(seek(own, range.replica, block_number(range.last) + 1));
         });
-    }
-
-    template <class F>
-    void report_lost(std::uint32_t ordinal, const block* kept, const seen_of<Replica>& seen,
-                     F& f) const {
-        if (seen.is_nothing()) return;
-        const block& b = blocks_[ordinal];
-        block_mask lost = kept == nullptr ? b.dots.alive() : b.dots.alive() & ~kept->dots.alive();
-        if (!lost.any()) return;
-        lost = lost & seen.block(b.number);
-        if (lost.any()) f(ordinal, lost);
     }
 
     void reserve_blocks(std::size_t count) {

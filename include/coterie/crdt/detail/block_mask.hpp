@@ -91,6 +91,11 @@ public:
         all |= words_[slot / 64] >> slot % 64;
         return all != 0;
     }
+    /// Removes the slots before `slot`.
+    constexpr void reset_before(std::size_t slot) noexcept {
+        for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
+        words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
+    }
     /// The last slot in the set. Requires: any().
     [[nodiscard]] constexpr std::size_t last() const noexcept {
         std::size_t w = word_count - 1;

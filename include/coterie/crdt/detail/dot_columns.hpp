@@ -411,11 +411,8 @@ private:
                 at = place_of(b.replica, seen.first_gap());
                 continue;
             }
-            if (seen.may_lack(b.number, b.dots.alive())) {
-                const block_mask unseen =
-                    seen.is_nothing() ? b.dots.alive() : b.dots.alive() & ~seen.block(b.number);
-                if (unseen.any()) f(*at, unseen);
-            }
+            if (const block_mask rest = seen.unseen(b.number, b.dots.alive()); rest.any())
+                f(*at, rest);
             ++at;
         }
     }
@@ -433,8 +430,13 @@ private:
                 if (!other.is_at(beside, b)) beside = other.seek(beside, b.replica, b.number);
                 const block* const kept =
                     other.is_at(beside, b) ? &other.blocks_[*beside++] : nullptr;
-                if (kept == nullptr || kept->dots.alive() != b.dots.alive())
-                    report_lost(*own, kept, replicas.seek(b.replica), f);
+                const block_mask& alive = b.dots.alive();
+                if (kept != nullptr && !(alive & ~kept->dots.alive()).any()) continue;
+                const seen_of<Replica> seen = replicas.seek(b.replica);
+                if (seen.is_nothing()) continue;
+                block_mask lost = alive & seen.block(b.number);
+                if (kept != nullptr) lost = lost & ~kept->dots.alive();
+                if (lost.any()) f(*own, lost);
             }
         };
         // Either may be much more than the other: the ranges of the context, or the blocks.
@@ -443,17 +445,6 @@ private:
             own = seek(own, range.replica, block_number(range.first));
             visit_until(seek(own, range.replica, block_number(range.last) + 1));
         });
-    }
-    /// `kept` is the same block of the other side, or null.
-    template <class F>
-    void report_lost(std::uint32_t ordinal, const block* kept, const seen_of<Replica>& seen,
-                     F& f) const {
-        if (seen.is_nothing()) return;
-        const block& b = blocks_[ordinal];
-        block_mask lost = kept == nullptr ? b.dots.alive() : b.dots.alive() & ~kept->dots.alive();
-        if (!lost.any()) return;
-        lost = lost & seen.block(b.number);
-        if (lost.any()) f(ordinal, lost);
     }
 
     /// The array grows by an eighth. Blocks are most of the memory of a small or a sparse set.

@@ -45,9 +45,14 @@ public:
         return mask;
     }
 
-    /// Returns false if the version vector alone has all these slots. Requires: number >= first_gap().
-    [[nodiscard]] bool may_lack(std::uint64_t number, const block_mask& mask) const noexcept {
-        return number > first_gap() || mask.any_from(slot_of(contiguous_ + 1));
+    /// Returns those of some slots of block `number` that were not seen. Requires: number >= first_gap().
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] block_mask unseen(std::uint64_t number,
+                                                       const block_mask& alive) const noexcept {
+        const std::size_t first = number == first_gap() ? slot_of(contiguous_ + 1) : 0;
+        if (!alive.any_from(first)) return {};
+        block_mask rest = alive;
+        rest.reset_before(first);
+        return cloud_.empty() ? rest : rest & ~block(number);
     }
 
     [[nodiscard]] bool is_nothing() const noexcept {
