@@ -40139,9 +40139,9 @@ private:
         return decode_state<Machine>(state).has_value();
     }
     bool is_readable(std::span<const std::byte> own_state);
-    [[nodiscard]] bool is_verified_in_background(std::span<const std::byte> state) const noexcept {
+    [[nodiscard]] bool is_verified_in_background(std::size_t state_bytes) const noexcept {
         return options_.verifies_in_background &&
-               state.size() >= detail::snapshot_check::least_bytes;
+               state_bytes >= detail::snapshot_check::least_bytes;
     }
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
@@ -42800,7 +42800,7 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
     if (!raft_.is_state_wanted()) return;
     const std::vector<std::byte> state = encode_state();
 
-    if (is_verified_in_background(state) || is_readable(state))
+    if (is_verified_in_background(state.size()) || is_readable(state))
         (void)raft_.send_snapshot(state, now, out);
     else
         raft_.decline_snapshot(now, out);
@@ -42912,7 +42912,7 @@ void basic_replicated<S, M>::save_state(steady_time now, output& out) {
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
 
-    if (is_verified_in_background(state))
+    if (is_verified_in_background(state.size()))
         verifying_.begin(raft_, std::move(state), snapshot_bytes_, {}, decodes, now);
     else if (is_readable(state))
         raft_.save_snapshot(std::move(state), now, out);
@@ -42924,9 +42924,7 @@ bool basic_replicated<S, M>::save_copy_of_state([[maybe_unused]] steady_time now
         std::vector<std::byte> sessions = coterie::encode(sessions_);
         const std::size_t size = sessions.size() + machine().encoded_size();
 
-        if (!options_.verifies_in_background || size < detail::snapshot_check::least_bytes ||
-            size > options_.max_state_bytes)
-            return false;
+        if (!is_verified_in_background(size) || size > options_.max_state_bytes) return false;
         auto encode_machine = [copy = machine_, size](std::vector<std::byte>& state) {
             state.reserve(size + size / 8);
             writer w(state);

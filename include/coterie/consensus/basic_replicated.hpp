@@ -400,9 +400,9 @@ private:
         return decode_state<Machine>(state).has_value();
     }
     bool is_readable(std::span<const std::byte> own_state);
-    [[nodiscard]] bool is_verified_in_background(std::span<const std::byte> state) const noexcept {
+    [[nodiscard]] bool is_verified_in_background(std::size_t state_bytes) const noexcept {
         return options_.verifies_in_background &&
-               state.size() >= detail::snapshot_check::least_bytes;
+               state_bytes >= detail::snapshot_check::least_bytes;
     }
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);

@@ -15,7 +15,6 @@
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/replica_digest.hpp>
-#include <coterie/consensus/detail/snapshot_check.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
@@ -75,7 +74,7 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
     if (!raft_.is_state_wanted()) return;
     const std::vector<std::byte> state = encode_state();
     // A large state is left for the follower to verify, since sending it replaces no entries here.
-    if (is_verified_in_background(state) || is_readable(state))
+    if (is_verified_in_background(state.size()) || is_readable(state))
         (void)raft_.send_snapshot(state, now, out);
     else
         raft_.decline_snapshot(now, out);
@@ -189,7 +188,7 @@ void basic_replicated<S, M>::save_state(steady_time now, output& out) {
     snapshot_bytes_ = state.size();
     applied_bytes_ = 0;
     // The entries are the only other copy of the state.
-    if (is_verified_in_background(state))
+    if (is_verified_in_background(state.size()))
         verifying_.begin(raft_, std::move(state), snapshot_bytes_, {}, decodes, now);
     else if (is_readable(state))
         raft_.save_snapshot(std::move(state), now, out);
@@ -202,9 +201,7 @@ bool basic_replicated<S, M>::save_copy_of_state([[maybe_unused]] steady_time now
         std::vector<std::byte> sessions = coterie::encode(sessions_);
         const std::size_t size = sessions.size() + machine().encoded_size();
         // An estimate is no reason to refuse commands, so a state that may be too large is measured.
-        if (!options_.verifies_in_background || size < detail::snapshot_check::least_bytes ||
-            size > options_.max_state_bytes)
-            return false;
+        if (!is_verified_in_background(size) || size > options_.max_state_bytes) return false;
         auto encode_machine = [copy = machine_, size](std::vector<std::byte>& state) {
             state.reserve(size + size / 8);
             writer w(state);
