@@ -70,8 +70,8 @@ TEST_CASE("the marks of each release say that a store is complete") {
     const auto bit = [](unsigned n) { return std::uint64_t{1} << n; };
     const std::uint64_t of_0_2 =
         bit(62) + ((ranges + hash_of(secret, node, std::uint64_t{7})) >> 2);
-    const std::uint64_t of_0_3 = bit(63) + bit(61) + 7 * bit(37) +
-                                 (ranges + hash_of(secret, node, std::uint64_t{0})) % bit(37);
+    const std::uint64_t of_0_3 = bit(61) + bit(59) + 7 * bit(35) +
+                                 (ranges + hash_of(secret, node, std::uint64_t{0})) % bit(35);
 
     const replication::detail::view_marks settled(secret, node, view);
     view.begin_change(ring_of_one("b"));
@@ -84,5 +84,22 @@ TEST_CASE("the marks of each release say that a store is complete") {
         CHECK(!ended.is_complete(mark));
     }
     CHECK(settled.make(true) == of_0_3);
-    CHECK(changing.make(false) == of_0_3 - bit(61) + bit(62));
+    CHECK(changing.make(false) == of_0_3 - bit(59) + bit(60));
+    for (const std::uint64_t old_mark : {std::uint64_t{9}, bit(62), bit(63) - 1})
+        CHECK(settled.later_view(old_mark) == 0);
+}
+
+TEST_CASE("a mark fits the 63 bits that a custom store keeps") {
+    const std::uint64_t limit = std::uint64_t{1} << 63;
+    for (const std::uint64_t number : {std::uint64_t{1}, limit / 4 - 1, limit / 2 - 2}) {
+        ring_view view(ring_of_one("a"), number);
+        view.begin_change(ring_of_one("b"));
+        const replication::detail::view_marks marks({.k0 = 3, .k1 = 4}, "a", view);
+        CHECK(marks.make(true) < limit);
+        CHECK(marks.is_complete(marks.make(true)));
+        CHECK(!marks.is_complete(marks.make(false)));
+        // 0.1.0 stored the plain number.
+        CHECK(marks.is_complete(number));
+        CHECK(marks.later_view(number) == 0);
+    }
 }

@@ -74,7 +74,7 @@ enum class store_errc : std::uint8_t {
 /// batch: after a crash all of them are there, or none.
 /// - `scan(first, last, after, visit)`: calls `visit(token, key, value)` for the keys with tokens from `first` to
 /// `last`, in order, until it returns false. If `after` is not null, it begins after that key of token `first`.
-/// - `mark()`: returns the number that `set_mark(n)` has set last, as a part of the batch; 0 at first.
+/// - `mark()`: returns the number that `set_mark(n)` has set last, as a part of the batch; 0 at first. It has 63 bits.
 /// - `sync()`: returns when everything committed is durable.
 /// - `drop_damaged()` (optional): erases the rows whose damage has made a call fail, as a part of the batch. Returns
 /// their tokens. The replica then copies these keys from other replicas.

@@ -45,14 +45,13 @@ public:
 
     /// Returns whether a mark of any release says that the store is complete for the settled ring.
     [[nodiscard]] bool is_complete(std::uint64_t mark) const noexcept {
-        if ((mark & has_view) == 0)
-            return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
+        if (!names_view(mark)) return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
         return (mark | changing) == (make(true) | changing);
     }
 
     /// Returns the number of the view in a mark, if that is later than this view and places keys elsewhere. Otherwise 0.
     [[nodiscard]] std::uint64_t later_view(std::uint64_t mark) const noexcept {
-        if ((mark & has_view) == 0) return 0;
+        if (!names_view(mark)) return 0;
         const bool was_changing = (mark & changing) != 0;
         // A cluster may start with its current ring and the default number.
         if (!was_changing && (mark & ring_mask) == ring_) return 0;
@@ -62,10 +61,16 @@ public:
     }
 
 private:
-    static constexpr std::uint64_t has_view = std::uint64_t{1} << 63;
-    static constexpr std::uint64_t changing = std::uint64_t{1} << 62;
-    static constexpr std::uint64_t complete = std::uint64_t{1} << 61;
-    static constexpr unsigned number_shift = 37;
+    /// The marks of 0.2.0 have bit 62. Those of 0.1.0 are the plain number of the ring, however large.
+    [[nodiscard]] bool names_view(std::uint64_t mark) const noexcept {
+        return mark >= has_view && mark < incomplete_mark && mark != settled_;
+    }
+
+    // A custom store keeps only 63 bits.
+    static constexpr std::uint64_t has_view = std::uint64_t{1} << 61;
+    static constexpr std::uint64_t changing = std::uint64_t{1} << 60;
+    static constexpr std::uint64_t complete = std::uint64_t{1} << 59;
+    static constexpr unsigned number_shift = 35;
     static constexpr std::uint64_t largest_number = (std::uint64_t{1} << 24) - 1;
     static constexpr std::uint64_t ring_mask = (std::uint64_t{1} << number_shift) - 1;
 
