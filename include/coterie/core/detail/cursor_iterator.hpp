@@ -28,16 +28,23 @@ public:
     // NOLINTEND(misc-include-cleaner)
 
     /// Keeps a temporary element alive for `->`.
-    struct pointer {
+    struct kept_element {
         reference element;
         auto operator->() const noexcept { return &element; }
     };
+    using pointer =
+        std::conditional_t<std::is_reference_v<reference>, const value_type*, kept_element>;
 
     cursor_iterator() = default;
     explicit cursor_iterator(const Cursor& at) : at_(at) {}
 
     reference operator*() const { return at_.get(); }
-    pointer operator->() const { return {at_.get()}; }
+    pointer operator->() const {
+        if constexpr (std::is_reference_v<reference>)
+            return &at_.get();
+        else
+            return {at_.get()};
+    }
     cursor_iterator& operator++() {
         at_.next();
         return *this;

@@ -23,6 +23,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/content_count.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/detail/row_index.hpp>
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
@@ -318,9 +319,10 @@ public:
     }
 
     /// Walks the different values, in the order of for_each.
-    class iterator;
-    [[nodiscard]] iterator begin() const { return iterator(*this, columns_.begin()); }
-    [[nodiscard]] iterator end() const { return iterator(*this, columns_.end()); }
+    class cursor;
+    using iterator = coterie::detail::cursor_iterator<cursor>;
+    [[nodiscard]] iterator begin() const { return iterator(cursor(*this, columns_.begin())); }
+    [[nodiscard]] iterator end() const { return iterator(cursor(*this, columns_.end())); }
 
 private:
     using row = coterie::detail::row_index::row;
@@ -496,40 +498,26 @@ private:
 // --- details ---------------------------------------------------------------------------------------
 
 template <class T, replica_name Replica>
-class dot_table<T, Replica>::iterator {
+class dot_table<T, Replica>::cursor {
 public:
-    using value_type = T;
-    using difference_type = std::ptrdiff_t;
-    using reference = const T&;
-    using pointer = const T*;
-    // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too, and <iterator> costs 3,000 lines
-    using iterator_category = std::forward_iterator_tag;
-
-    iterator() = default;
-    iterator(const dot_table& table, dot_columns<T, Replica>::cursor at) : table_(&table), at_(at) {
+    cursor() = default;
+    cursor(const dot_table& table, dot_columns<T, Replica>::cursor at) : table_(&table), at_(at) {
         settle();
     }
 
-    const T& operator*() const { return at_.value(); }
-    const T* operator->() const { return &**this; }
-    iterator& operator++() {
+    [[nodiscard]] const T& get() const { return at_.value(); }
+    void next() {
         at_.next();
         settle();
-        return *this;
     }
-    iterator operator++(int) {
-        iterator before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(const iterator& a, const iterator& b) { return a.at_ == b.at_; }
+    bool operator==(const cursor& other) const { return at_ == other.at_; }
 
 private:
     /// Goes on to the next value that was not there before, or to the end.
     void settle() {
         while (table_->duplicates_ != 0 && !at_.is_at_end() &&
-               &table_->columns_.value_of(*table_->first_row(**this, table_->hash(**this))) !=
-                   &**this) {
+               &table_->columns_.value_of(*table_->first_row(get(), table_->hash(get()))) !=
+                   &get()) {
             at_.next();
         }
     }

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <utility>
 
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -17,14 +18,15 @@ template <class T>
 class layered_set {
 public:
     using layer = sorted_rows<held<T>>;
-    class const_iterator;
+    class cursor;
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
 
     [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
     [[nodiscard]] bool contains(const T& x) const {
         return base_.find(x) != nullptr || is_recent(x);
     }
 
-    [[nodiscard]] const_iterator begin() const { return const_iterator(*this); }
+    [[nodiscard]] const_iterator begin() const { return const_iterator(cursor(*this)); }
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
     /// Adds an element. Requires: it is not there.
@@ -106,42 +108,27 @@ private:
 };
 
 template <class T>
-class layered_set<T>::const_iterator {
+class layered_set<T>::cursor {
     using place = layer::const_iterator;
 
 public:
-    using value_type = T;
-    using difference_type = std::ptrdiff_t;
-    using reference = const T&;
-    using pointer = const T*;
-    using iterator_category = place::iterator_category;
-
-    const_iterator() = default;
-    explicit const_iterator(const layered_set& set)
+    cursor() = default;
+    explicit cursor(const layered_set& set)
         : least_(set.base_.begin()), other_(set.recent_.begin()) {
         order();
     }
 
-    const T& operator*() const { return value_in(*least_); }
-    const T* operator->() const { return &**this; }
-    const_iterator& operator++() {
+    [[nodiscard]] const T& get() const { return value_in(*least_); }
+    void next() {
         ++least_;
         order();
-        return *this;
     }
-    const_iterator operator++(int) {
-        const_iterator before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(const const_iterator& a, const const_iterator& b) {
-        return a.least_ == b.least_;
-    }
+    bool operator==(const cursor& other) const { return least_ == other.least_; }
 
 private:
     void order() {
         if (other_ == place()) return;
-        if (least_ == place() || detail::is_less_value(value_in(*other_), **this))
+        if (least_ == place() || detail::is_less_value(value_in(*other_), get()))
             std::swap(least_, other_);
     }
 

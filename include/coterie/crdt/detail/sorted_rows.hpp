@@ -14,6 +14,7 @@
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/detail/count_leading.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 
@@ -58,8 +59,10 @@ struct itself {
 /// Complexity: find, insert and erase logarithmic, plus a chunk. A change invalidates iterators and pointers.
 template <class Row, class KeyOf = itself>
 class sorted_rows {
+    class cursor;
+
 public:
-    class const_iterator;
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
     using iterator = const_iterator;
     using value_type = Row;
 
@@ -72,7 +75,7 @@ public:
     /// The last row. Requires: there is one.
     [[nodiscard]] const Row& back() const { return chunk_at(chunks() - 1).back(); }
 
-    [[nodiscard]] const_iterator begin() const { return const_iterator(*this, 0, 0); }
+    [[nodiscard]] const_iterator begin() const { return const_iterator(cursor(*this, 0, 0)); }
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
     /// The row of a key, or null.
@@ -92,7 +95,7 @@ public:
     template <class Key>
     [[nodiscard]] const_iterator lower_bound(const Key& key) const {
         const place at = place_of(key);
-        return const_iterator(*this, at.chunk, at.row);
+        return const_iterator(cursor(*this, at.chunk, at.row));
     }
 
     /// Adds a row, unless its key is there. Returns: whether it was added.
@@ -373,41 +376,23 @@ private:
 // --- details ---------------------------------------------------------------------------------------
 
 template <class Row, class KeyOf>
-class sorted_rows<Row, KeyOf>::const_iterator {
+class sorted_rows<Row, KeyOf>::cursor {
 public:
-    using value_type = Row;
-    using difference_type = std::ptrdiff_t;
-    using reference = const Row&;
-    using pointer = const Row*;
-    // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too, and <iterator> costs 3,000 lines
-    using iterator_category = std::forward_iterator_tag;
-
-    const_iterator() = default;
-    const_iterator(const sorted_rows& rows, std::size_t chunk, std::size_t row)
+    cursor() = default;
+    cursor(const sorted_rows& rows, std::size_t chunk, std::size_t row)
         : rows_(&rows), chunk_(chunk) {
         enter(row);
     }
 
-    const Row& operator*() const { return *at_; }
-    const Row* operator->() const { return at_; }
-    const_iterator& operator++() {
-        if (++at_ == end_) {
-            at_ = nullptr;
-            if (rows_->more_.has_value()) {
-                ++chunk_;
-                enter(0);
-            }
-        }
-        return *this;
+    [[nodiscard]] const Row& get() const { return *at_; }
+    void next() {
+        if (++at_ != end_) return;
+        at_ = nullptr;
+        if (!rows_->more_.has_value()) return;
+        ++chunk_;
+        enter(0);
     }
-    const_iterator operator++(int) {
-        const_iterator before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(const const_iterator& a, const const_iterator& b) {
-        return a.at_ == b.at_;
-    }
+    bool operator==(const cursor& other) const { return at_ == other.at_; }
 
 private:
     /// Goes to a row of the chunk here, or to the next one if it has not so many.
