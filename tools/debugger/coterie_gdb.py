@@ -243,9 +243,10 @@ def hybrid(word):
 
 
 def causal_context(value):
-    parts = own_or_shared(value)
-    cloud = parts["cloud"]
-    chunks = items(unshared(cloud["split_"])["chunks"]) if cloud["split_"]["node_"] else [cloud["flat_"]]
+    pinnable = value["parts_"]
+    parts = unshared(pinnable["heap"]) if pinnable["heap"]["node_"] else pinnable["own"]
+    cloud = parts["cloud"]["ranges_"]
+    chunks = items(unshared(cloud["heap"])["chunks"]) if cloud["heap"]["node_"] else [cloud["own"]]
     runs = {}
     for replica, counter in counters(parts["seen"]["seen_"]):
         runs.setdefault(text(replica), []).append((1, int(counter)))

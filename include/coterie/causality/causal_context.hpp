@@ -22,12 +22,12 @@
 #include <vector>
 
 #include <coterie/causality/detail/dot_cloud.hpp>
+#include <coterie/causality/detail/pinnable.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
-#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -89,12 +89,18 @@ public:
     }
 
     /// Returns the events of each replica up to its first gap.
-    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return read().seen; }
+    ///
+    /// Complexity: from then on this object shares no memory, so `find` of its or_map copies it.
+    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept {
+        return parts_.pin().seen;
+    }
     /// Returns the events after gaps, ordered by replica, then by counter.
     ///
-    /// Complexity: from then on this object keeps them in one array, so an insertion is linear in the gaps.
+    /// Complexity: see contiguous. This object then also keeps them in one array, so an insertion is linear in the gaps.
     /// for_each_range has no such effect.
-    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud.expose(); }
+    [[nodiscard]] const std::vector<range>& cloud() const noexcept {
+        return parts_.pin().cloud.pin();
+    }
 
     /// Returns the events of one replica after gaps. Complexity: see cloud.
     [[nodiscard]] std::span<const range> cloud_of(const Replica& r) const {
@@ -108,7 +114,7 @@ public:
 
     /// Returns true if the set has exactly the first `last` events of a replica.
     [[nodiscard]] bool has_just(const Replica& r, std::uint64_t last) const {
-        return contiguous().at(r) == last && read().cloud.last_of(r) == 0;
+        return read().seen.at(r) == last && read().cloud.last_of(r) == 0;
     }
 
     /// Returns true if the set is empty.
@@ -116,7 +122,7 @@ public:
 
     /// Returns the number of ranges that for_each_range visits. Complexity: constant.
     [[nodiscard]] std::size_t range_count() const noexcept {
-        return contiguous().size() + read().cloud.size();
+        return read().seen.size() + read().cloud.size();
     }
 
     /// Calls `f(range)` for all events, in order and in ranges as long as possible.
@@ -142,7 +148,7 @@ public:
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
     friend bool operator==(const causal_context& a, const causal_context& b) {
-        return a.contiguous() == b.contiguous() && a.read().cloud == b.read().cloud;
+        return a.read().seen == b.read().seen && a.read().cloud == b.read().cloud;
     }
 
 private:
@@ -155,10 +161,14 @@ private:
     };
 
     [[nodiscard]] const parts& read() const noexcept {
-        return shared_.has_value() ? shared_.read() : own_;
+        return parts_.heap.has_value() ? parts_.heap.read() : parts_.own;
     }
-    [[nodiscard]] parts& edit() { return shared_.has_value() ? edit_shared() : own_; }
-    [[nodiscard, gnu::noinline]] parts& edit_shared() { return shared_.edit(); }
+    [[nodiscard]] parts& edit() { return parts_.heap.has_value() ? edit_shared() : parts_.own; }
+    [[nodiscard, gnu::noinline]] parts& edit_shared() {
+        if (!parts_.is_pinned()) return parts_.heap.edit();
+        parts_.heap = {};
+        return parts_.own;
+    }
 
     /// Returns whether one range of the cloud holds all these events.
     [[nodiscard, gnu::noinline]] bool is_in_cloud(const Replica& r, std::uint64_t first,
@@ -175,8 +185,7 @@ private:
     /// Returns: whether an event was new.
     [[gnu::flatten]] bool add(const range& r);
 
-    parts own_;
-    coterie::detail::copy_on_write<parts> shared_;  // stands for own_, where it has a value
+    detail::pinnable<parts> parts_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -186,6 +195,11 @@ struct detail::context_access {
     template <class Replica>
     static const auto& cloud(const causal_context<Replica>& context) {
         return context.read().cloud;
+    }
+
+    template <class Replica>
+    static const auto& seen(const causal_context<Replica>& context) {
+        return context.read().seen;
     }
 
     /// Adds `other` if it is one event after a gap, as the context of most deltas is, and that is new. Returns: whether it did.
@@ -198,29 +212,31 @@ struct detail::context_access {
         return only.first == only.last && context.add(only);
     }
 
-    /// Moves a large context to the heap. `share` cannot do that, because several threads may call it at once.
+    /// Moves a context to the heap if it has more than a few ranges, or more than `most_replicas` in its vector. `share`
+    /// cannot do that, because several threads may call it at once.
     template <class Replica>
-    static void prepare_to_share(causal_context<Replica>& context) {
-        constexpr std::size_t most_copied = 4;
-        if (context.own_.seen.size() + context.own_.cloud.size() > most_copied) [[unlikely]]
+    static void prepare_to_share(causal_context<Replica>& context, std::size_t most_replicas) {
+        const auto& [vector, ranges] = context.parts_.own;
+        if (vector.size() > most_replicas || ranges.size() > 4) [[unlikely]]
             move_to_heap(context);
     }
 
     /// Makes an empty context equal to another. It shares the events of one that was prepared, until either changes.
     template <class Replica>
     static void share(const causal_context<Replica>& context, causal_context<Replica>& same) {
-        if (context.shared_.has_value()) {
-            same.shared_ = context.shared_.share();
+        if (context.parts_.heap.has_value()) {
+            same.parts_.heap = context.parts_.heap.share();
         } else {
-            same.own_.seen = context.own_.seen;
-            if (!context.own_.cloud.empty()) same.own_.cloud = context.own_.cloud;
+            same.parts_.own.seen = context.parts_.own.seen;
+            if (!context.parts_.own.cloud.empty()) same.parts_.own.cloud = context.parts_.own.cloud;
         }
     }
 
 private:
     template <class Replica>
     [[gnu::noinline]] static void move_to_heap(causal_context<Replica>& context) {
-        context.shared_ = decltype(context.shared_)(std::exchange(context.own_, {}));
+        if (context.parts_.is_pinned()) return;
+        context.parts_.heap = decltype(context.parts_.heap)(std::exchange(context.parts_.own, {}));
     }
 };
 
@@ -283,7 +299,7 @@ void causal_context<Replica>::merge(const causal_context& other) {
     if (&theirs == &events) return;
     // An insertion may move all replicas after it, and in one array also all ranges.
     constexpr std::size_t few = 8;
-    const std::size_t few_ranges = few + (events.cloud.is_exposed() ? 0 : events.cloud.size() / 16);
+    const std::size_t few_ranges = few + (events.cloud.is_pinned() ? 0 : events.cloud.size() / 16);
     if (theirs.seen.size() <= few && theirs.cloud.size() <= few_ranges)
         return other.for_each_range([this](const range& r) { insert_range(r); });
     events.seen.merge(theirs.seen);
@@ -315,7 +331,7 @@ template <replica_name Replica>
 causal_context<Replica> causal_context<Replica>::without(const causal_context& other) const {
     causal_context rest;
     for_each_range([&](const range& r) {
-        std::uint64_t next = std::max(r.first, other.contiguous().at(r.replica) + 1);
+        std::uint64_t next = std::max(r.first, other.read().seen.at(r.replica) + 1);
         auto at = other.read().cloud.from(r.replica, next);
         for (; at.is_of(r.replica) && at->first <= r.last; at.next()) {
             if (next < at->first) rest.insert_range(range{r.replica, next, at->first - 1});
@@ -336,14 +352,14 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     using range = context::range;
 
     static void encode(writer& w, const context& c) {
-        encode_to(w, c.contiguous());
+        encode_to(w, c.read().seen);
         w.varint(c.read().cloud.size());
         const range* before = nullptr;
         for (auto ranges = c.read().cloud.begin(); ranges.is_valid(); ranges.next()) {
             const range& r = *ranges.at;
             const bool goes_on = before != nullptr && before->replica == r.replica;
             encode_to(w, r.replica);
-            w.varint(r.first - (goes_on ? before->last : c.contiguous().at(r.replica)));
+            w.varint(r.first - (goes_on ? before->last : c.read().seen.at(r.replica)));
             w.varint(r.last - r.first);
             before = &r;
         }

@@ -2,21 +2,17 @@
 #pragma once
 
 // The events of a causal context that come after gaps, as sorted ranges. Reordered deltas leave many ranges, and each
-// would move half of one array. So many ranges are split into chunks.
-//
-// causal_context::cloud() returns a reference to one vector, which must follow later changes. A cloud whose vector was
-// asked for is therefore never split again. The library itself reads by cursors.
+// would move half of one array. So many ranges are split into chunks, unless their vector is pinned.
 
 #include <algorithm>
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <span>
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/detail/pinnable.hpp>
 #include <coterie/core/detail/bits.hpp>
-#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/detail/count_leading.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
@@ -44,36 +40,15 @@ public:
     };
 
     dot_cloud() = default;
-    explicit dot_cloud(chunk&& sorted) noexcept : flat_(std::move(sorted)) {}
-    dot_cloud(const dot_cloud& other)
-        : flat_(other.is_split() ? chunk() : chunk(other.flat_)), split_(other.split_) {}
-    dot_cloud(dot_cloud&& other) noexcept
-        : flat_(std::move(other.flat_)), split_(std::move(other.split_)) {}
-    dot_cloud& operator=(const dot_cloud& other) { return *this = dot_cloud(other); }
-    dot_cloud& operator=(dot_cloud&& other) noexcept {
-        flat_ = std::move(other.flat_);
-        split_ = std::move(other.split_);
-        if (is_split()) rearrange();
-        return *this;
-    }
+    explicit dot_cloud(chunk&& sorted) noexcept { ranges_.own = std::move(sorted); }
 
     [[nodiscard]] std::size_t size() const {
-        return is_split() ? split_.read().size : flat_.size();
+        return is_split() ? ranges_.heap.read().size : ranges_.own.size();
     }
-    [[nodiscard]] bool empty() const { return !is_split() && flat_.empty(); }
-    [[nodiscard]] bool is_exposed() const { return is_exposed_.load(std::memory_order_relaxed); }
-
+    [[nodiscard]] bool empty() const { return !is_split() && ranges_.own.empty(); }
+    [[nodiscard]] bool is_pinned() const { return ranges_.is_pinned(); }
     /// Returns all ranges in a vector that follows later changes.
-    const chunk& expose() const {
-        is_exposed_.store(true, std::memory_order_relaxed);
-        if (!is_split()) return flat_;
-        // Several readers may come here at once. Others do not look at flat_ while there are chunks.
-        while (is_locked_.exchange(true, std::memory_order_acquire)) continue;
-        if (flat_.empty())
-            for (cursor c = begin(); c.is_valid(); c.next()) flat_.push_back(*c.at);
-        is_locked_.store(false, std::memory_order_release);
-        return flat_;
-    }
+    [[nodiscard]] const chunk& pin() const { return ranges_.pin(); }
 
     [[nodiscard]] cursor begin() const { return cursor_at({0, 0}); }
     /// Returns the first range that ends at an event, or after it. It may be of a later replica.
@@ -91,10 +66,11 @@ public:
     /// Returns: whether an event was new.
     bool insert(const Range& added) {
         if (is_split()) return join(added);
-        const bool is_last = empty() || is_before(flat_.back(), added.replica, added.first - 1);
+        const bool is_last =
+            empty() || is_before(ranges_.own.back(), added.replica, added.first - 1);
         if (!is_last) return join(added);
-        flat_.reserve(2);  // Most deltas name one event, and the one that it replaces.
-        flat_.push_back(added);
+        ranges_.own.reserve(2);  // Most deltas name one event, and the one that it replaces.
+        ranges_.own.push_back(added);
         return true;
     }
     /// Removes the ranges that continue the events of a replica up to `last`. Returns: the last event of all these.
@@ -120,15 +96,21 @@ private:
     struct pieces {
         std::vector<chunk> chunks;  // There is at least one, and none is empty.
         std::size_t size = 0;
+
+        explicit operator chunk() const {
+            chunk all;
+            for (const chunk& ranges : chunks) all.insert(all.end(), ranges.begin(), ranges.end());
+            return all;
+        }
     };
 
-    [[nodiscard]] bool is_split() const { return split_.has_value(); }
+    [[nodiscard]] bool is_split() const { return ranges_.heap.has_value(); }
     [[nodiscard]] std::span<const chunk> chunks() const {
-        if (is_split()) return split_.read().chunks;
-        return {&flat_, 1};
+        if (is_split()) return ranges_.heap.read().chunks;
+        return {&ranges_.own, 1};
     }
     [[nodiscard]] chunk& chunk_at(std::size_t c) {
-        return is_split() ? split_.edit().chunks[c] : flat_;
+        return is_split() ? ranges_.heap.edit().chunks[c] : ranges_.own;
     }
     [[nodiscard]] cursor cursor_at(place p) const {
         const chunk& ranges = chunks()[p.chunk_index];
@@ -158,7 +140,7 @@ private:
     }
 
     [[gnu::noinline]] bool join(const Range& added) {
-        if (is_split() || flat_.size() > most_in_chunk) rearrange();
+        if (is_split() || ranges_.own.size() > most_in_chunk) rearrange();
         const auto [c, i] = place_of(added.replica, added.first - 1);
         chunk& ranges = chunk_at(c);
         if (i < ranges.size() && continues(ranges[i], added.replica, added.last)) {
@@ -170,10 +152,10 @@ private:
         }
         ranges.insert(nth(ranges, i), added);
         if (!is_split()) return true;
-        ++split_.edit().size;
+        ++ranges_.heap.edit().size;
         if (ranges.size() < most_in_chunk) return true;
         chunk upper(ranges.begin() + most_in_chunk / 2, ranges.end());
-        split_.edit().chunks.insert(nth(split_.edit().chunks, c + 1), std::move(upper));
+        ranges_.heap.edit().chunks.insert(nth(ranges_.heap.edit().chunks, c + 1), std::move(upper));
         chunk_at(c).resize(most_in_chunk / 2);
         return true;
     }
@@ -187,40 +169,34 @@ private:
             auto end = first;
             for (; end != ranges.end() && continues(*end, r, last); ++end)
                 last = std::max(last, end->last);
-            if (is_split()) split_.edit().size -= static_cast<std::size_t>(end - first);
+            if (is_split()) ranges_.heap.edit().size -= static_cast<std::size_t>(end - first);
             end = ranges.erase(first, end);
             if (end != ranges.end()) break;
         }
         const std::size_t first_empty = start.chunk_index + (start.index == 0 ? 0 : 1);
         if (!is_split() || c <= first_empty) return last;
-        auto& all = split_.edit().chunks;
+        auto& all = ranges_.heap.edit().chunks;
         all.erase(nth(all, first_empty), nth(all, c));
-        if (all.empty()) split_ = {};
+        if (all.empty()) ranges_.heap = {};
         return last;
     }
 
     /// Chooses between one vector and chunks, before a change.
     [[gnu::noinline]] void rearrange() {
-        if (is_exposed()) {
-            expose();
-            split_ = {};
-            return;
-        }
-        if (!is_split() && flat_.size() > most_in_chunk) {
-            pieces cut{.chunks = {}, .size = flat_.size()};
+        if (is_pinned()) {
+            ranges_.heap = {};
+        } else if (ranges_.own.size() > most_in_chunk) {
+            pieces cut{.chunks = {}, .size = ranges_.own.size()};
             for (std::size_t i = 0; i < cut.size; i += most_in_chunk / 2)
-                cut.chunks.emplace_back(&flat_[i],
-                                        flat_.data() + std::min(i + most_in_chunk / 2, cut.size));
-            split_ = decltype(split_)(std::move(cut));
+                cut.chunks.emplace_back(
+                    &ranges_.own[i],
+                    ranges_.own.data() + std::min(i + most_in_chunk / 2, cut.size));
+            ranges_.heap = decltype(ranges_.heap)(std::move(cut));
+            ranges_.own = chunk();
         }
-        if (is_split()) flat_ = chunk();
     }
 
-    mutable chunk flat_;                            // Beside chunks it is empty, or a copy of them.
-    coterie::detail::copy_on_write<pieces> split_;  // It is never shared, but is freed out of line.
-    // This stays with the object, as the reference does.
-    mutable std::atomic<bool> is_exposed_ = false;
-    mutable std::atomic<bool> is_locked_ = false;
+    pinnable<chunk, pieces> ranges_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail

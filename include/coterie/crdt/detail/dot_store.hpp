@@ -435,8 +435,11 @@ public:
 
     /// Lets `or_map::find` share the context. A map calls it whenever its context has grown.
     void prepare_to_share_context() {
-        if constexpr (requires { typename Store::inner_type; })
-            causality::detail::context_access::prepare_to_share(context);
+        if constexpr (requires { typename Store::inner_type; }) {
+            // Where the elements are shared, a copy of the context would be the only allocation of `find`.
+            constexpr std::size_t most_copied = shared_by_maps<typename Store::inner_type> ? 0 : 4;
+            causality::detail::context_access::prepare_to_share(context, most_copied);
+        }
     }
 
     void merge(const causal_state& other) { merge(other.store(), other.context); }

@@ -19,18 +19,17 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 using causality::causal_context;
 using causality::dot_range;
 using causality::replica_name;
+using causality::detail::context_access;
 
 /// A view of a context: valid until the context changes, and while the name of the replica exists.
 template <replica_name Replica>
 class seen_of {
 public:
     seen_of(const causal_context<Replica>& context, const Replica& r)
-        : seen_of(context, r, context.contiguous().at(r)) {}
+        : seen_of(context, r, context_access::seen(context).at(r)) {}
     /// For a caller who has found the replica's counter in the version vector.
     seen_of(const causal_context<Replica>& context, const Replica& r, std::uint64_t contiguous)
-        : contiguous_(contiguous),
-          replica_(r),
-          cloud_(causality::detail::context_access::cloud(context)) {}
+        : contiguous_(contiguous), replica_(r), cloud_(context_access::cloud(context)) {}
 
     /// The slots of block `number` that were seen. Complexity: logarithmic in the ranges beyond the contiguous
     /// ones, and linear in those that are in the block.
@@ -79,7 +78,7 @@ private:
 template <replica_name Replica>
 struct replica_walk {
     const causal_context<Replica>& context;
-    const causality::version_vector<Replica>& seen = context.contiguous();
+    const causality::version_vector<Replica>& seen = context_access::seen(context);
     std::size_t at = 0;
 
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] seen_of<Replica> seek(const Replica& r) {
