@@ -210,21 +210,15 @@ template <wall_clock Clock, high_water_mark Mark>
 constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_ != 0) return {};
-        const auto mark = mark_.load();
-        if (!mark.has_value()) {
-            broken_ = clock_error{clock_errc::mark_failed};
-        } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
+        const auto start = rules_.begin_at(mark_.load());
+        if (!start.has_value()) {
             broken_ = start.error();
-        } else {
-            rules_.restart_at(start->mark);
-            last_ = start->word;
-            marked_ = start->mark;
-            broken_.reset();
-        }
-        if (broken_.has_value()) {
             last_ = detail::hybrid_rules::no_word;
             return unexpected(*broken_);
         }
+        last_ = start->word;
+        marked_ = start->mark;
+        broken_.reset();
     }
     return {};
 }
@@ -233,21 +227,15 @@ template <wall_clock Clock, high_water_mark Mark, class Sharing>
 expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_.load(std::memory_order_relaxed) != 0) return {};
-        const auto mark = mark_.load();
-        if (!mark.has_value()) {
-            broken_ = clock_error{clock_errc::mark_failed};
-        } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
+        const auto start = rules_.begin_at(mark_.load());
+        if (!start.has_value()) {
             broken_ = start.error();
-        } else {
-            rules_.restart_at(start->mark);
-            last_.store(start->word, std::memory_order_relaxed);
-            marked_.store(start->mark, std::memory_order_relaxed);
-            broken_.reset();
-        }
-        if (broken_.has_value()) {
             last_.store(detail::hybrid_rules::no_word, std::memory_order_relaxed);
             return unexpected(*broken_);
         }
+        last_.store(start->word, std::memory_order_relaxed);
+        marked_.store(start->mark, std::memory_order_relaxed);
+        broken_.reset();
     }
     return {};
 }

@@ -236,16 +236,6 @@ private:
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
 
-    /// Restores the deadline of a tick, unless `was_due` was reset.
-    struct unfinished_tick {
-        std::optional<steady_time>& due;
-        std::optional<steady_time> was_due;
-
-        ~unfinished_tick() {
-            if (was_due.has_value()) due = was_due;
-        }
-    };
-
     [[nodiscard]] bool is_anybody_behind() const noexcept {
         return std::ranges::any_of(peers_, [this](const peer& p) { return p.is_behind(next_); });
     }

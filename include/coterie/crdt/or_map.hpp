@@ -36,6 +36,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
@@ -272,7 +273,7 @@ private:
     /// Calls f while the map refuses changes, and merges what it returns. Returns: an error.
     template <class F>
     std::optional<crdt_errc> call(F& f, Value& value) {
-        const busy guard(*this);
+        const auto guard = refuse_changes();
         const auto error = detail::call_change(f, value, [&value](const Value& returned) {
             // The merge of a counter is quicker than the question whether it is needed.
             if (detail::shareable<Value> || !(returned <= value)) value.merge(returned);
@@ -299,19 +300,11 @@ private:
     /// The part of the map that f works on. It goes back when this ends.
     class lent_value;
 
-    /// While this exists, the map refuses changes.
-    class busy {
-    public:
-        explicit busy(or_map& map) noexcept : map_(&map) {
-            map.loan().set_away(true, detail::causal<Value>);
-        }
-        busy(const busy&) = delete;
-        busy& operator=(const busy&) = delete;
-        ~busy() { map_->loan().set_away(false); }
-
-    private:
-        or_map* map_;
-    };
+    /// Returns a guard. While that exists, the map refuses changes.
+    [[nodiscard]] auto refuse_changes() noexcept {
+        this->loan().set_away(true, detail::causal<Value>);
+        return coterie::detail::scope_exit([this] { this->loan().set_away(false); });
+    }
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -385,7 +378,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
     const auto told = delta.state_.store().place_for(key);
     if (this->log() != nullptr) (void)taken.place_for(key);
     {
-        const busy guard(*this);
+        const auto guard = refuse_changes();
         lent_value lent(*this, key);
         detail::lending<Value> work(lent.value, &r);
         auto change = work.call(f);

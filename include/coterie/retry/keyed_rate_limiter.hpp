@@ -21,6 +21,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
 #include <coterie/core/detail/same_key.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
@@ -95,24 +96,18 @@ public:
 
     /// Returns the number of keys that have a bucket. It is at most `capacity`.
     [[nodiscard]] std::size_t size() const noexcept {
-        const lock_holder held(lock_);
+        const auto held = hold(lock_);
         return table_.size();
     }
 
 private:
     using table = bucket_table<Key>;
 
-    /// Releases the lock also if the comparison of two keys throws.
-    class lock_holder {
-    public:
-        explicit lock_holder(Sharing::lock& lock) noexcept : lock_(&lock) { lock_->acquire(); }
-        lock_holder(const lock_holder&) = delete;
-        lock_holder& operator=(const lock_holder&) = delete;
-        ~lock_holder() { lock_->release(); }
-
-    private:
-        Sharing::lock* lock_;
-    };
+    /// Returns a guard, which releases the lock also if the comparison of two keys throws.
+    [[nodiscard]] static auto hold(Sharing::lock& lock) noexcept {
+        lock.acquire();
+        return coterie::detail::scope_exit([&lock] { lock.release(); });
+    }
 
     expected<void, rate_refusal> take(table::bucket& from, steady_time now,
                                       std::uint32_t tokens) const noexcept;
@@ -154,7 +149,7 @@ expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
     const Key& key, steady_time now, std::uint32_t tokens) {
     const std::size_t hash = hasher_(key);
     {
-        const lock_holder held(lock_);
+        const auto held = hold(lock_);
         if (auto* const known = table_.find(key, hash)) {
             table_.touch(*known, meter_.units(now) - protect_for_);
             return take(*known, now, tokens);
@@ -162,7 +157,7 @@ expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
     }
     // The node is declared before the lock is taken, so that it is allocated and freed outside the lock.
     auto spare = table::make_node(key, hash);
-    const lock_holder held(lock_);
+    const auto held = hold(lock_);
     // Another thread may have added the key meanwhile.
     if (auto* const known = table_.find(key, hash)) return take(*known, now, tokens);
     return take(table_.insert(spare), now, tokens);

@@ -81,13 +81,17 @@ public:
         std::uint64_t mark;
     };
 
-    /// The logical part is used up: the next word is at the mark or after it, by the rule for a carry.
-    static constexpr expected<beginning, clock_error> begin_at(sys_milliseconds mark) noexcept {
+    /// Starts at a mark that was loaded. The logical part is used up: the next word is at the mark or after it,
+    /// by the rule for a carry.
+    constexpr expected<beginning, clock_error> begin_at(const auto& loaded) {
+        if (!loaded.has_value()) return unexpected(clock_error{clock_errc::mark_failed});
+        const sys_milliseconds mark = *loaded;
         const std::int64_t count = mark.time_since_epoch().count();
         const std::uint64_t ms = count < 1 ? 1 : static_cast<std::uint64_t>(count);
         if (ms > hybrid_timestamp::max_physical) {
             return unexpected(clock_error{clock_errc::time_exhausted});
         }
+        restart_ = ms;
         return beginning{(ms - 1) << 16 | logical_mask, ms};
     }
 
@@ -107,8 +111,6 @@ public:
         const std::uint64_t ahead = ahead_of(physical);
         return physical + 1 + (ahead < room ? ahead : room);
     }
-    /// Notes the mark at which the clock has started.
-    constexpr void restart_at(std::uint64_t mark) noexcept { restart_ = mark; }
     static constexpr sys_milliseconds time_of(std::uint64_t ms) noexcept {
         return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(ms)));
     }

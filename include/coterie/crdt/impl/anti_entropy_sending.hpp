@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/crdt/basic_anti_entropy.hpp>
 #include <coterie/crdt/lattice.hpp>
@@ -19,7 +20,10 @@ template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
     // If a copy of an element throws, the next tick is due at once.
-    unfinished_tick work{due_, std::exchange(due_, std::nullopt)};
+    std::optional<steady_time> was_due = std::exchange(due_, std::nullopt);
+    const coterie::detail::scope_exit restore([&] {
+        if (was_due.has_value()) due_ = was_due;
+    });
     for (peer& p : peers_) {
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
         if (!p.outgoing.has_value()) {
@@ -37,7 +41,7 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
         }
         wake(is_repeated_next ? p.repeat_at : p.ask_at);
     }
-    work.was_due.reset();
+    was_due.reset();
     forget_acknowledged();
 }
 
