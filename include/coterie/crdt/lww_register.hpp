@@ -77,15 +77,14 @@ public:
         if (!is_before(other)) return;
         if constexpr (detail::assigns_whole<T> &&
                       std::is_nothrow_copy_assignable_v<std::tuple<Timestamp, Replica>>) {
-            if (last_.has_value()) {
-                // The value is first, since only its assignment may throw.
-                std::get<2>(*last_) = std::get<2>(*other.last_);
-                std::get<1>(*last_) = std::get<1>(*other.last_);
-                std::get<0>(*last_) = std::get<0>(*other.last_);
-                return;
-            }
+            if (!last_.has_value()) return take_first(other);
+            // The value is first, since only its assignment may throw.
+            std::get<2>(*last_) = std::get<2>(*other.last_);
+            std::get<1>(*last_) = std::get<1>(*other.last_);
+            std::get<0>(*last_) = std::get<0>(*other.last_);
+        } else {
+            last_ = last_type(other.last_);
         }
-        last_ = last_type(other.last_);
     }
 
     /// Returns the smallest state that brings `other` up to date with this one: this state, or an empty one.
@@ -117,6 +116,11 @@ private:
         if (!last_.has_value() || !other.last_.has_value()) return other.last_.has_value();
         if (!coterie::detail::is_same_value(*timestamp(), *other.timestamp()))
             return coterie::detail::is_less_value(*timestamp(), *other.timestamp());
+        return loses_at_same_time(other);
+    }
+    // Without these rare cases, a merge is small enough to be inlined.
+    [[gnu::noinline]] void take_first(const lww_register& other) { last_ = last_type(other.last_); }
+    [[nodiscard, gnu::noinline]] bool loses_at_same_time(const lww_register& other) const {
         if (!(*writer() == *other.writer())) return *writer() < *other.writer();
         return detail::loses_tie(*value(), *other.value());
     }
