@@ -1548,89 +1548,6 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 #include <algorithm>
 #include <vector>
 #include <atomic>
-#include <bit>
-#include <cstring>
-
-// <coterie/core/detail/bits.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <std::unsigned_integral T>
-[[nodiscard]] constexpr T byteswap(T value) noexcept {
-#ifdef __GNUC__
-    if constexpr (sizeof(T) == 8) return __builtin_bswap64(value);
-    if constexpr (sizeof(T) == 4) return __builtin_bswap32(value);
-#endif
-    T reversed = 0;
-    for (std::size_t i = 0; i < sizeof(T); ++i)
-        reversed = static_cast<T>(reversed << 8 | (value >> (8 * i) & 0xFF));
-    return reversed;
-}
-
-template <std::unsigned_integral T, std::endian Order>
-[[nodiscard]] constexpr T load(const std::byte* from) noexcept {
-    T value = 0;
-    if (std::is_constant_evaluated()) {
-        for (std::size_t i = 0; i < sizeof(T); ++i) {
-            const std::size_t at = Order == std::endian::big ? i : sizeof(T) - 1 - i;
-            value = static_cast<T>(static_cast<std::uint64_t>(value) << 8 |
-                                   std::to_integer<std::uint64_t>(from[at]));
-        }
-    } else {
-        std::memcpy(&value, from, sizeof(T));
-        if constexpr (Order != std::endian::native) value = byteswap(value);
-    }
-    return value;
-}
-
-template <std::endian Order, std::unsigned_integral T>
-constexpr void store(T value, std::byte* to) noexcept {
-    if (std::is_constant_evaluated()) {
-        for (std::size_t i = 0; i < sizeof(T); ++i) {
-            const std::size_t at = Order == std::endian::big ? sizeof(T) - 1 - i : i;
-            to[at] = static_cast<std::byte>(static_cast<std::uint64_t>(value) >> (8 * i) & 0xFF);
-        }
-    } else {
-        if constexpr (Order != std::endian::native) value = byteswap(value);
-        std::memcpy(to, &value, sizeof(T));
-    }
-}
-
-inline void prefetch(const void* at) noexcept {
-#ifdef __GNUC__
-    __builtin_prefetch(at);
-
-    __asm__ __volatile__("");
-#else
-    (void)at;
-#endif
-}
-
-[[nodiscard]] constexpr std::uint64_t mix64(std::uint64_t x) noexcept {
-    x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9U;
-    x = (x ^ (x >> 27)) * 0x94D049BB133111EBU;
-    return x ^ (x >> 31);
-}
-
-struct product128 {
-    std::uint64_t high;
-    std::uint64_t low;
-};
-
-[[nodiscard]] constexpr product128 multiply(std::uint64_t a, std::uint64_t b) noexcept {
-#ifdef __SIZEOF_INT128__
-    __extension__ using wide = unsigned __int128;
-    const wide product = static_cast<wide>(a) * b;
-    return {static_cast<std::uint64_t>(product >> 64), static_cast<std::uint64_t>(product)};
-#else
-    const std::uint64_t a0 = a & 0xFFFFFFFF, a1 = a >> 32, b0 = b & 0xFFFFFFFF, b1 = b >> 32;
-    const std::uint64_t low = a0 * b0;
-    const std::uint64_t mid = a1 * b0 + (low >> 32);
-    const std::uint64_t cross = a0 * b1 + (mid & 0xFFFFFFFF);
-    return {a1 * b1 + (mid >> 32) + (cross >> 32), cross << 32 | (low & 0xFFFFFFFF)};
-#endif
-}
-
-}
 
 // <coterie/core/detail/copy_on_write.hpp>
 #if __has_include(<sys/single_threaded.h>)
@@ -1717,6 +1634,143 @@ private:
 
 }
 
+// <coterie/causality/detail/pinnable.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
+
+template <class T, class Heap = T>
+class pinnable {
+public:
+    pinnable() = default;
+    pinnable(const pinnable& other)
+        : own(other.heap.has_value() ? T() : T(other.own)), heap(other.heap) {}
+    pinnable(pinnable&& other) noexcept : own(std::move(other.own)), heap(std::move(other.heap)) {
+        if (heap.has_value() && other.is_pinned()) heap = {};
+    }
+    pinnable& operator=(const pinnable& other) { return *this = pinnable(other); }
+    pinnable& operator=(pinnable&& other) noexcept {
+        own = std::move(other.own);
+        heap = std::move(other.heap);
+        if (heap.has_value() && (is_pinned() || other.is_pinned())) leave_heap(other.is_pinned());
+        return *this;
+    }
+
+    [[nodiscard]] bool is_pinned() const noexcept { return state_.load() == state::pinned; }
+
+    const T& pin() const {
+        if (!is_pinned()) fill_once();
+        return own;
+    }
+
+    mutable T own;
+    coterie::detail::copy_on_write<Heap> heap;
+
+private:
+    enum class state : std::uint8_t {
+        loose,
+        filling,
+        pinned
+    };
+
+    [[gnu::noinline]] void fill_once() const noexcept {
+        if (state before = state::loose; state_.compare_exchange_strong(before, state::filling)) {
+            if (heap.has_value()) own = T(heap.read());
+            state_.store(state::pinned);
+        }
+        while (!is_pinned()) continue;
+    }
+    [[gnu::noinline]] void leave_heap(bool has_copy) {
+        if (!has_copy) own = T(std::move(heap.edit()));
+        heap = {};
+    }
+
+    mutable std::atomic<state> state_ = state::loose;
+};
+
+}
+#include <bit>
+#include <cstring>
+
+// <coterie/core/detail/bits.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <std::unsigned_integral T>
+[[nodiscard]] constexpr T byteswap(T value) noexcept {
+#ifdef __GNUC__
+    if constexpr (sizeof(T) == 8) return __builtin_bswap64(value);
+    if constexpr (sizeof(T) == 4) return __builtin_bswap32(value);
+#endif
+    T reversed = 0;
+    for (std::size_t i = 0; i < sizeof(T); ++i)
+        reversed = static_cast<T>(reversed << 8 | (value >> (8 * i) & 0xFF));
+    return reversed;
+}
+
+template <std::unsigned_integral T, std::endian Order>
+[[nodiscard]] constexpr T load(const std::byte* from) noexcept {
+    T value = 0;
+    if (std::is_constant_evaluated()) {
+        for (std::size_t i = 0; i < sizeof(T); ++i) {
+            const std::size_t at = Order == std::endian::big ? i : sizeof(T) - 1 - i;
+            value = static_cast<T>(static_cast<std::uint64_t>(value) << 8 |
+                                   std::to_integer<std::uint64_t>(from[at]));
+        }
+    } else {
+        std::memcpy(&value, from, sizeof(T));
+        if constexpr (Order != std::endian::native) value = byteswap(value);
+    }
+    return value;
+}
+
+template <std::endian Order, std::unsigned_integral T>
+constexpr void store(T value, std::byte* to) noexcept {
+    if (std::is_constant_evaluated()) {
+        for (std::size_t i = 0; i < sizeof(T); ++i) {
+            const std::size_t at = Order == std::endian::big ? sizeof(T) - 1 - i : i;
+            to[at] = static_cast<std::byte>(static_cast<std::uint64_t>(value) >> (8 * i) & 0xFF);
+        }
+    } else {
+        if constexpr (Order != std::endian::native) value = byteswap(value);
+        std::memcpy(to, &value, sizeof(T));
+    }
+}
+
+inline void prefetch(const void* at) noexcept {
+#ifdef __GNUC__
+    __builtin_prefetch(at);
+
+    __asm__ __volatile__("");
+#else
+    (void)at;
+#endif
+}
+
+[[nodiscard]] constexpr std::uint64_t mix64(std::uint64_t x) noexcept {
+    x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9U;
+    x = (x ^ (x >> 27)) * 0x94D049BB133111EBU;
+    return x ^ (x >> 31);
+}
+
+struct product128 {
+    std::uint64_t high;
+    std::uint64_t low;
+};
+
+[[nodiscard]] constexpr product128 multiply(std::uint64_t a, std::uint64_t b) noexcept {
+#ifdef __SIZEOF_INT128__
+    __extension__ using wide = unsigned __int128;
+    const wide product = static_cast<wide>(a) * b;
+    return {static_cast<std::uint64_t>(product >> 64), static_cast<std::uint64_t>(product)};
+#else
+    const std::uint64_t a0 = a & 0xFFFFFFFF, a1 = a >> 32, b0 = b & 0xFFFFFFFF, b1 = b >> 32;
+    const std::uint64_t low = a0 * b0;
+    const std::uint64_t mid = a1 * b0 + (low >> 32);
+    const std::uint64_t cross = a0 * b1 + (mid & 0xFFFFFFFF);
+    return {a1 * b1 + (mid >> 32) + (cross >> 32), cross << 32 | (low & 0xFFFFFFFF)};
+#endif
+}
+
+}
+
 // <coterie/core/detail/count_leading.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
@@ -1769,35 +1823,15 @@ public:
     };
 
     dot_cloud() = default;
-    explicit dot_cloud(chunk&& sorted) noexcept : flat_(std::move(sorted)) {}
-    dot_cloud(const dot_cloud& other)
-        : flat_(other.is_split() ? chunk() : chunk(other.flat_)), split_(other.split_) {}
-    dot_cloud(dot_cloud&& other) noexcept
-        : flat_(std::move(other.flat_)), split_(std::move(other.split_)) {}
-    dot_cloud& operator=(const dot_cloud& other) { return *this = dot_cloud(other); }
-    dot_cloud& operator=(dot_cloud&& other) noexcept {
-        flat_ = std::move(other.flat_);
-        split_ = std::move(other.split_);
-        if (is_split()) rearrange();
-        return *this;
-    }
+    explicit dot_cloud(chunk&& sorted) noexcept { ranges_.own = std::move(sorted); }
 
     [[nodiscard]] std::size_t size() const {
-        return is_split() ? split_.read().size : flat_.size();
+        return is_split() ? ranges_.heap.read().size : ranges_.own.size();
     }
-    [[nodiscard]] bool empty() const { return !is_split() && flat_.empty(); }
-    [[nodiscard]] bool is_exposed() const { return is_exposed_.load(std::memory_order_relaxed); }
+    [[nodiscard]] bool empty() const { return !is_split() && ranges_.own.empty(); }
+    [[nodiscard]] bool is_pinned() const { return ranges_.is_pinned(); }
 
-    const chunk& expose() const {
-        is_exposed_.store(true, std::memory_order_relaxed);
-        if (!is_split()) return flat_;
-
-        while (is_locked_.exchange(true, std::memory_order_acquire)) continue;
-        if (flat_.empty())
-            for (cursor c = begin(); c.is_valid(); c.next()) flat_.push_back(*c.at);
-        is_locked_.store(false, std::memory_order_release);
-        return flat_;
-    }
+    [[nodiscard]] const chunk& pin() const { return ranges_.pin(); }
 
     [[nodiscard]] cursor begin() const { return cursor_at({0, 0}); }
 
@@ -1814,10 +1848,11 @@ public:
 
     bool insert(const Range& added) {
         if (is_split()) return join(added);
-        const bool is_last = empty() || is_before(flat_.back(), added.replica, added.first - 1);
+        const bool is_last =
+            empty() || is_before(ranges_.own.back(), added.replica, added.first - 1);
         if (!is_last) return join(added);
-        flat_.reserve(2);
-        flat_.push_back(added);
+        ranges_.own.reserve(2);
+        ranges_.own.push_back(added);
         return true;
     }
 
@@ -1843,15 +1878,21 @@ private:
     struct pieces {
         std::vector<chunk> chunks;
         std::size_t size = 0;
+
+        explicit operator chunk() const {
+            chunk all;
+            for (const chunk& ranges : chunks) all.insert(all.end(), ranges.begin(), ranges.end());
+            return all;
+        }
     };
 
-    [[nodiscard]] bool is_split() const { return split_.has_value(); }
+    [[nodiscard]] bool is_split() const { return ranges_.heap.has_value(); }
     [[nodiscard]] std::span<const chunk> chunks() const {
-        if (is_split()) return split_.read().chunks;
-        return {&flat_, 1};
+        if (is_split()) return ranges_.heap.read().chunks;
+        return {&ranges_.own, 1};
     }
     [[nodiscard]] chunk& chunk_at(std::size_t c) {
-        return is_split() ? split_.edit().chunks[c] : flat_;
+        return is_split() ? ranges_.heap.edit().chunks[c] : ranges_.own;
     }
     [[nodiscard]] cursor cursor_at(place p) const {
         const chunk& ranges = chunks()[p.chunk_index];
@@ -1880,7 +1921,7 @@ private:
     }
 
     [[gnu::noinline]] bool join(const Range& added) {
-        if (is_split() || flat_.size() > most_in_chunk) rearrange();
+        if (is_split() || ranges_.own.size() > most_in_chunk) rearrange();
         const auto [c, i] = place_of(added.replica, added.first - 1);
         chunk& ranges = chunk_at(c);
         if (i < ranges.size() && continues(ranges[i], added.replica, added.last)) {
@@ -1892,10 +1933,10 @@ private:
         }
         ranges.insert(nth(ranges, i), added);
         if (!is_split()) return true;
-        ++split_.edit().size;
+        ++ranges_.heap.edit().size;
         if (ranges.size() < most_in_chunk) return true;
         chunk upper(ranges.begin() + most_in_chunk / 2, ranges.end());
-        split_.edit().chunks.insert(nth(split_.edit().chunks, c + 1), std::move(upper));
+        ranges_.heap.edit().chunks.insert(nth(ranges_.heap.edit().chunks, c + 1), std::move(upper));
         chunk_at(c).resize(most_in_chunk / 2);
         return true;
     }
@@ -1908,39 +1949,33 @@ private:
             auto end = first;
             for (; end != ranges.end() && continues(*end, r, last); ++end)
                 last = std::max(last, end->last);
-            if (is_split()) split_.edit().size -= static_cast<std::size_t>(end - first);
+            if (is_split()) ranges_.heap.edit().size -= static_cast<std::size_t>(end - first);
             end = ranges.erase(first, end);
             if (end != ranges.end()) break;
         }
         const std::size_t first_empty = start.chunk_index + (start.index == 0 ? 0 : 1);
         if (!is_split() || c <= first_empty) return last;
-        auto& all = split_.edit().chunks;
+        auto& all = ranges_.heap.edit().chunks;
         all.erase(nth(all, first_empty), nth(all, c));
-        if (all.empty()) split_ = {};
+        if (all.empty()) ranges_.heap = {};
         return last;
     }
 
     [[gnu::noinline]] void rearrange() {
-        if (is_exposed()) {
-            expose();
-            split_ = {};
-            return;
-        }
-        if (!is_split() && flat_.size() > most_in_chunk) {
-            pieces cut{.chunks = {}, .size = flat_.size()};
+        if (is_pinned()) {
+            ranges_.heap = {};
+        } else if (ranges_.own.size() > most_in_chunk) {
+            pieces cut{.chunks = {}, .size = ranges_.own.size()};
             for (std::size_t i = 0; i < cut.size; i += most_in_chunk / 2)
-                cut.chunks.emplace_back(&flat_[i],
-                                        flat_.data() + std::min(i + most_in_chunk / 2, cut.size));
-            split_ = decltype(split_)(std::move(cut));
+                cut.chunks.emplace_back(
+                    &ranges_.own[i],
+                    ranges_.own.data() + std::min(i + most_in_chunk / 2, cut.size));
+            ranges_.heap = decltype(ranges_.heap)(std::move(cut));
+            ranges_.own = chunk();
         }
-        if (is_split()) flat_ = chunk();
     }
 
-    mutable chunk flat_;
-    coterie::detail::copy_on_write<pieces> split_;
-
-    mutable std::atomic<bool> is_exposed_ = false;
-    mutable std::atomic<bool> is_locked_ = false;
+    pinnable<chunk, pieces> ranges_;
 };
 
 }
@@ -3528,16 +3563,23 @@ public:
         std::conditional_t<std::is_reference_v<reference>, std::forward_iterator_tag,
                            std::input_iterator_tag>;
 
-    struct pointer {
+    struct kept_element {
         reference element;
         auto operator->() const noexcept { return &element; }
     };
+    using pointer =
+        std::conditional_t<std::is_reference_v<reference>, const value_type*, kept_element>;
 
     cursor_iterator() = default;
     explicit cursor_iterator(const Cursor& at) : at_(at) {}
 
     reference operator*() const { return at_.get(); }
-    pointer operator->() const { return {at_.get()}; }
+    pointer operator->() const {
+        if constexpr (std::is_reference_v<reference>)
+            return &at_.get();
+        else
+            return {at_.get()};
+    }
     cursor_iterator& operator++() {
         at_.next();
         return *this;
@@ -3682,9 +3724,13 @@ public:
         return dot<Replica>{r, last + 1};
     }
 
-    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept { return read().seen; }
+    [[nodiscard]] const version_vector<Replica>& contiguous() const noexcept {
+        return parts_.pin().seen;
+    }
 
-    [[nodiscard]] const std::vector<range>& cloud() const noexcept { return read().cloud.expose(); }
+    [[nodiscard]] const std::vector<range>& cloud() const noexcept {
+        return parts_.pin().cloud.pin();
+    }
 
     [[nodiscard]] std::span<const range> cloud_of(const Replica& r) const {
         const auto by_replica = [](const range& a, const range& b) {
@@ -3696,13 +3742,13 @@ public:
     }
 
     [[nodiscard]] bool has_just(const Replica& r, std::uint64_t last) const {
-        return contiguous().at(r) == last && read().cloud.last_of(r) == 0;
+        return read().seen.at(r) == last && read().cloud.last_of(r) == 0;
     }
 
     [[nodiscard]] bool empty() const noexcept { return range_count() == 0; }
 
     [[nodiscard]] std::size_t range_count() const noexcept {
-        return contiguous().size() + read().cloud.size();
+        return read().seen.size() + read().cloud.size();
     }
 
     template <class F>
@@ -3724,7 +3770,7 @@ public:
         return greater ? std::partial_ordering::greater : std::partial_ordering::unordered;
     }
     friend bool operator==(const causal_context& a, const causal_context& b) {
-        return a.contiguous() == b.contiguous() && a.read().cloud == b.read().cloud;
+        return a.read().seen == b.read().seen && a.read().cloud == b.read().cloud;
     }
 
 private:
@@ -3737,10 +3783,14 @@ private:
     };
 
     [[nodiscard]] const parts& read() const noexcept {
-        return shared_.has_value() ? shared_.read() : own_;
+        return parts_.heap.has_value() ? parts_.heap.read() : parts_.own;
     }
-    [[nodiscard]] parts& edit() { return shared_.has_value() ? edit_shared() : own_; }
-    [[nodiscard, gnu::noinline]] parts& edit_shared() { return shared_.edit(); }
+    [[nodiscard]] parts& edit() { return parts_.heap.has_value() ? edit_shared() : parts_.own; }
+    [[nodiscard, gnu::noinline]] parts& edit_shared() {
+        if (!parts_.is_pinned()) return parts_.heap.edit();
+        parts_.heap = {};
+        return parts_.own;
+    }
 
     [[nodiscard, gnu::noinline]] bool is_in_cloud(const Replica& r, std::uint64_t first,
                                                   std::uint64_t last) const {
@@ -3755,46 +3805,42 @@ private:
 
     [[gnu::flatten]] bool add(const range& r);
 
-    parts own_;
-    coterie::detail::copy_on_write<parts> shared_;
+    detail::pinnable<parts> parts_;
 };
 
 struct detail::context_access {
     template <class Replica>
-    static const auto& cloud(const causal_context<Replica>& context) {
-        return context.read().cloud;
+    static const auto& read(const causal_context<Replica>& context) {
+        return context.read();
     }
 
     template <class Replica>
-    static bool add_if_one_new(causal_context<Replica>& context,
-                               const causal_context<Replica>& other) {
-        const auto& [seen, ranges] = other.read();
-        if (!seen.empty() || ranges.size() != 1) return false;
-        const dot_range<Replica>& only = *ranges.begin().at;
-        return only.first == only.last && context.add(only);
+    static bool add(causal_context<Replica>& context, const dot<Replica>& d) {
+        return context.add({d.replica, d.counter, d.counter});
     }
 
     template <class Replica>
-    static void prepare_to_share(causal_context<Replica>& context) {
-        constexpr std::size_t most_copied = 4;
-        if (context.own_.seen.size() + context.own_.cloud.size() > most_copied) [[unlikely]]
+    static void prepare_to_share(causal_context<Replica>& context, std::size_t most_replicas) {
+        const auto& [vector, ranges] = context.parts_.own;
+        if (vector.size() > most_replicas || ranges.size() > 4) [[unlikely]]
             move_to_heap(context);
     }
 
     template <class Replica>
     static void share(const causal_context<Replica>& context, causal_context<Replica>& same) {
-        if (context.shared_.has_value()) {
-            same.shared_ = context.shared_.share();
+        if (context.parts_.heap.has_value()) {
+            same.parts_.heap = context.parts_.heap.share();
         } else {
-            same.own_.seen = context.own_.seen;
-            if (!context.own_.cloud.empty()) same.own_.cloud = context.own_.cloud;
+            same.parts_.own.seen = context.parts_.own.seen;
+            if (!context.parts_.own.cloud.empty()) same.parts_.own.cloud = context.parts_.own.cloud;
         }
     }
 
 private:
     template <class Replica>
     [[gnu::noinline]] static void move_to_heap(causal_context<Replica>& context) {
-        context.shared_ = decltype(context.shared_)(std::exchange(context.own_, {}));
+        if (context.parts_.is_pinned()) return;
+        context.parts_.heap = decltype(context.parts_.heap)(std::exchange(context.parts_.own, {}));
     }
 };
 
@@ -3857,7 +3903,7 @@ void causal_context<Replica>::merge(const causal_context& other) {
     if (&theirs == &events) return;
 
     constexpr std::size_t few = 8;
-    const std::size_t few_ranges = few + (events.cloud.is_exposed() ? 0 : events.cloud.size() / 16);
+    const std::size_t few_ranges = few + (events.cloud.is_pinned() ? 0 : events.cloud.size() / 16);
     if (theirs.seen.size() <= few && theirs.cloud.size() <= few_ranges)
         return other.for_each_range([this](const range& r) { insert_range(r); });
     events.seen.merge(theirs.seen);
@@ -3889,7 +3935,7 @@ template <replica_name Replica>
 causal_context<Replica> causal_context<Replica>::without(const causal_context& other) const {
     causal_context rest;
     for_each_range([&](const range& r) {
-        std::uint64_t next = std::max(r.first, other.contiguous().at(r.replica) + 1);
+        std::uint64_t next = std::max(r.first, other.read().seen.at(r.replica) + 1);
         auto at = other.read().cloud.from(r.replica, next);
         for (; at.is_of(r.replica) && at->first <= r.last; at.next()) {
             if (next < at->first) rest.insert_range(range{r.replica, next, at->first - 1});
@@ -3908,14 +3954,14 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     using range = context::range;
 
     static void encode(writer& w, const context& c) {
-        encode_to(w, c.contiguous());
+        encode_to(w, c.read().seen);
         w.varint(c.read().cloud.size());
         const range* before = nullptr;
         for (auto ranges = c.read().cloud.begin(); ranges.is_valid(); ranges.next()) {
             const range& r = *ranges.at;
             const bool goes_on = before != nullptr && before->replica == r.replica;
             encode_to(w, r.replica);
-            w.varint(r.first - (goes_on ? before->last : c.contiguous().at(r.replica)));
+            w.varint(r.first - (goes_on ? before->last : c.read().seen.at(r.replica)));
             w.varint(r.last - r.first);
             before = &r;
         }
@@ -4508,12 +4554,15 @@ public:
         std::uint64_t mark;
     };
 
-    static constexpr expected<beginning, clock_error> begin_at(sys_milliseconds mark) noexcept {
+    constexpr expected<beginning, clock_error> begin_at(const auto& loaded) {
+        if (!loaded.has_value()) return unexpected(clock_error{clock_errc::mark_failed});
+        const sys_milliseconds mark = *loaded;
         const std::int64_t count = mark.time_since_epoch().count();
         const std::uint64_t ms = count < 1 ? 1 : static_cast<std::uint64_t>(count);
         if (ms > hybrid_timestamp::max_physical) {
             return unexpected(clock_error{clock_errc::time_exhausted});
         }
+        restart_ = ms;
         return beginning{(ms - 1) << 16 | logical_mask, ms};
     }
 
@@ -4532,8 +4581,6 @@ public:
         const std::uint64_t ahead = ahead_of(physical);
         return physical + 1 + (ahead < room ? ahead : room);
     }
-
-    constexpr void restart_at(std::uint64_t mark) noexcept { restart_ = mark; }
     static constexpr sys_milliseconds time_of(std::uint64_t ms) noexcept {
         return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(ms)));
     }
@@ -4833,21 +4880,15 @@ template <wall_clock Clock, high_water_mark Mark>
 constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_ != 0) return {};
-        const auto mark = mark_.load();
-        if (!mark.has_value()) {
-            broken_ = clock_error{clock_errc::mark_failed};
-        } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
+        const auto start = rules_.begin_at(mark_.load());
+        if (!start.has_value()) {
             broken_ = start.error();
-        } else {
-            rules_.restart_at(start->mark);
-            last_ = start->word;
-            marked_ = start->mark;
-            broken_.reset();
-        }
-        if (broken_.has_value()) {
             last_ = detail::hybrid_rules::no_word;
             return unexpected(*broken_);
         }
+        last_ = start->word;
+        marked_ = start->mark;
+        broken_.reset();
     }
     return {};
 }
@@ -4856,21 +4897,15 @@ template <wall_clock Clock, high_water_mark Mark, class Sharing>
 expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::resume() {
     if constexpr (detail::keeps_mark<Mark>) {
         if (marked_.load(std::memory_order_relaxed) != 0) return {};
-        const auto mark = mark_.load();
-        if (!mark.has_value()) {
-            broken_ = clock_error{clock_errc::mark_failed};
-        } else if (const auto start = rules_.begin_at(*mark); !start.has_value()) {
+        const auto start = rules_.begin_at(mark_.load());
+        if (!start.has_value()) {
             broken_ = start.error();
-        } else {
-            rules_.restart_at(start->mark);
-            last_.store(start->word, std::memory_order_relaxed);
-            marked_.store(start->mark, std::memory_order_relaxed);
-            broken_.reset();
-        }
-        if (broken_.has_value()) {
             last_.store(detail::hybrid_rules::no_word, std::memory_order_relaxed);
             return unexpected(*broken_);
         }
+        last_.store(start->word, std::memory_order_relaxed);
+        marked_.store(start->mark, std::memory_order_relaxed);
+        broken_.reset();
     }
     return {};
 }
@@ -5165,7 +5200,7 @@ public:
     }
 
     expected<void, causality_errc> observe(const Member& m, const causal_context<Replica>& seen) {
-        return observe(m, seen.contiguous());
+        return observe(m, detail::context_access::read(seen).seen);
     }
 
     void add_member(const Member& m) {
@@ -8346,15 +8381,6 @@ private:
     void send_news(peer& p, steady_time now, output& out);
     void repeat(peer& p, steady_time now, output& out);
 
-    struct unfinished_tick {
-        std::optional<steady_time>& due;
-        std::optional<steady_time> was_due;
-
-        ~unfinished_tick() {
-            if (was_due.has_value()) due = was_due;
-        }
-    };
-
     [[nodiscard]] bool is_anybody_behind() const noexcept {
         return std::ranges::any_of(peers_, [this](const peer& p) { return p.is_behind(next_); });
     }
@@ -8618,6 +8644,23 @@ void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, cons
 
 }
 
+// <coterie/core/detail/scope_exit.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class F>
+class scope_exit {
+public:
+    explicit scope_exit(F f) noexcept : f_(f) {}
+    scope_exit(const scope_exit&) = delete;
+    scope_exit& operator=(const scope_exit&) = delete;
+    ~scope_exit() { f_(); }
+
+private:
+    F f_;
+};
+
+}
+
 // <coterie/crdt/impl/anti_entropy_sending.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
@@ -8625,7 +8668,10 @@ template <delta_lattice State, std::regular Address>
 void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     if (!due_.has_value() || now < *due_) return;
 
-    unfinished_tick work{due_, std::exchange(due_, std::nullopt)};
+    std::optional<steady_time> was_due = std::exchange(due_, std::nullopt);
+    const coterie::detail::scope_exit restore([&] {
+        if (was_due.has_value()) due_ = was_due;
+    });
     for (peer& p : peers_) {
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
         if (!p.outgoing.has_value()) {
@@ -8643,7 +8689,7 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
         }
         wake(is_repeated_next ? p.repeat_at : p.ask_at);
     }
-    work.was_due.reset();
+    was_due.reset();
     forget_acknowledged();
 }
 
@@ -10612,19 +10658,70 @@ struct transaction_for<Struct> {
         return ::coterie::crdt::detail::are_fields_equal(*this, coterie_other);                    \
     }
 
-// <coterie/core/detail/scope_exit.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+// <coterie/crdt/detail/delta_events.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-template <class F>
-class scope_exit {
+enum class event_status : std::uint8_t {
+    pending,
+    known,
+    added
+};
+
+template <causality::replica_name Replica>
+class delta_events {
+    using context = causality::causal_context<Replica>;
+    using event = causality::dot<Replica>;
+
 public:
-    explicit scope_exit(F f) noexcept : f_(f) {}
-    scope_exit(const scope_exit&) = delete;
-    scope_exit& operator=(const scope_exit&) = delete;
-    ~scope_exit() { f_(); }
+
+    [[nodiscard, gnu::flatten]] bool add(context& mine, const context& theirs) {
+        if (theirs.range_count() > most) return false;
+
+        if (causality::detail::context_access::read(theirs).seen.size() > 1) return false;
+        std::uint64_t count = 0;
+        theirs.for_each_range([&](const causality::dot_range<Replica>& r) {
+            if (count <= most) count += r.last - r.first + 1;
+            for (std::uint64_t counter = r.first; count <= most && counter <= r.last; ++counter)
+                events_.push_back({{r.replica, counter}, event_status::pending});
+        });
+        if (count > most) return false;
+        for (auto& [d, found] : events_)
+            found = causality::detail::context_access::add(mine, d) ? event_status::added
+                                                                    : event_status::known;
+        return true;
+    }
+
+    template <class F>
+    void for_each_known(F&& f) const {
+        for (const auto& [d, found] : events_)
+            if (found == event_status::known) f(d);
+    }
+    [[nodiscard]] bool was_known(const event& d) const {
+        bool is_among = false;
+        for_each_known([&](const event& known) { is_among = is_among || known == d; });
+        return is_among;
+    }
+    template <class Store>
+    [[nodiscard]] bool are_known_alive_in(const Store& store) const {
+        bool are_alive = true;
+        for_each_known([&](const event& d) { are_alive = are_alive && store.is_alive(d); });
+        return are_alive;
+    }
+    [[nodiscard]] context those_with(event_status wanted) const {
+        context some;
+        for (const auto& [d, found] : events_)
+            if (found == wanted) some.insert(d);
+        return some;
+    }
 
 private:
-    F f_;
+    static constexpr std::size_t most = 4;
+
+    struct entry {
+        event at;
+        event_status found;
+    };
+    coterie::detail::small_vector<entry, most> events_;
 };
 
 }
@@ -10665,8 +10762,10 @@ struct itself {
 
 template <class Row, class KeyOf = itself>
 class sorted_rows {
+    class cursor;
+
 public:
-    class const_iterator;
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
     using iterator = const_iterator;
     using value_type = Row;
 
@@ -10679,7 +10778,7 @@ public:
 
     [[nodiscard]] const Row& back() const { return chunk_at(chunks() - 1).back(); }
 
-    [[nodiscard]] const_iterator begin() const { return const_iterator(*this, 0, 0); }
+    [[nodiscard]] const_iterator begin() const { return const_iterator(cursor(*this, 0, 0)); }
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
     template <class Key>
@@ -10697,7 +10796,7 @@ public:
     template <class Key>
     [[nodiscard]] const_iterator lower_bound(const Key& key) const {
         const place at = place_of(key);
-        return const_iterator(*this, at.chunk, at.row);
+        return const_iterator(cursor(*this, at.chunk, at.row));
     }
 
     bool insert(Row&& x) {
@@ -10793,15 +10892,6 @@ public:
     void for_each_mutable(F&& f) {
         for (std::size_t i = 0; i < chunks(); ++i) {
             for (Row& x : chunk_at(i)) f(x);
-        }
-    }
-
-    template <class F>
-    void for_each_while(F&& f) const {
-        for (std::size_t i = 0; i < chunks(); ++i) {
-            for (const Row& x : chunk_at(i)) {
-                if (!f(x)) return;
-            }
         }
     }
 
@@ -10935,6 +11025,7 @@ private:
     template <class Same>
     void join_all(sorted_rows&& more, Same& same) {
         sorted_rows both;
+        both.reserve(size() + more.size());
         std::size_t i = 0;
         Row* own = chunk_at(0).data();
         Row* last = own + first_.size();
@@ -10961,41 +11052,23 @@ private:
 };
 
 template <class Row, class KeyOf>
-class sorted_rows<Row, KeyOf>::const_iterator {
+class sorted_rows<Row, KeyOf>::cursor {
 public:
-    using value_type = Row;
-    using difference_type = std::ptrdiff_t;
-    using reference = const Row&;
-    using pointer = const Row*;
-
-    using iterator_category = std::forward_iterator_tag;
-
-    const_iterator() = default;
-    const_iterator(const sorted_rows& rows, std::size_t chunk, std::size_t row)
+    cursor() = default;
+    cursor(const sorted_rows& rows, std::size_t chunk, std::size_t row)
         : rows_(&rows), chunk_(chunk) {
         enter(row);
     }
 
-    const Row& operator*() const { return *at_; }
-    const Row* operator->() const { return at_; }
-    const_iterator& operator++() {
-        if (++at_ == end_) {
-            at_ = nullptr;
-            if (rows_->more_.has_value()) {
-                ++chunk_;
-                enter(0);
-            }
-        }
-        return *this;
+    [[nodiscard]] const Row& get() const { return *at_; }
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void next() {
+        if (++at_ != end_) return;
+        at_ = nullptr;
+        if (!rows_->more_.has_value()) return;
+        ++chunk_;
+        enter(0);
     }
-    const_iterator operator++(int) {
-        const_iterator before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(const const_iterator& a, const const_iterator& b) {
-        return a.at_ == b.at_;
-    }
+    bool operator==(const cursor& other) const { return at_ == other.at_; }
 
 private:
 
@@ -11043,46 +11116,6 @@ public:
 private:
     const void* f_ = nullptr;
     void (*call_)(const void*, const dot<Replica>&) = nullptr;
-};
-
-template <replica_name Replica>
-class known_events {
-public:
-
-    [[nodiscard, gnu::flatten]] bool find(const causal_context<Replica>& mine,
-                                          const causal_context<Replica>& theirs) {
-        if (theirs.range_count() > most) return false;
-        std::uint64_t count = 0;
-        theirs.for_each_range([&](const dot_range<Replica>& r) {
-            if (count <= most) count += r.last - r.first + 1;
-            if (count > most) return;
-            for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
-                if (mine.contains(d)) dots_.push_back(d);
-            }
-        });
-        return count <= most;
-    }
-
-    [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
-    [[nodiscard]] auto end() const noexcept { return dots_.end(); }
-    [[nodiscard]] bool contains(const dot<Replica>& d) const {
-        for (const dot<Replica>& known : dots_) {
-            if (known == d) return true;
-        }
-        return false;
-    }
-    template <class Store>
-    [[nodiscard]] bool are_alive_in(const Store& store) const {
-        for (const dot<Replica>& d : dots_) {
-            if (!store.is_alive(d)) return false;
-        }
-        return true;
-    }
-
-private:
-    static constexpr std::size_t most = 4;
-
-    coterie::detail::small_vector<dot<Replica>, most> dots_;
 };
 
 template <class Store>
@@ -11220,13 +11253,13 @@ public:
         absorb(std::move(news));
     }
 
-    bool merge_delta(const dot_values& other, const known_events<Replica>& known) {
-        if (!known.are_alive_in(*this)) return false;
-        for (const dot<Replica>& d : known) {
+    bool merge_delta(const dot_values& other, const delta_events<Replica>& events) {
+        if (!events.are_known_alive_in(*this)) return false;
+        events.for_each_known([&](const dot<Replica>& d) {
             if (!other.is_alive(d)) entries_.erase(d);
-        }
+        });
         for (const entry& e : other.entries_) {
-            if (!known.contains(e.at)) entries_.insert(entry(e));
+            if (!events.was_known(e.at)) entries_.insert(entry(e));
         }
         return true;
     }
@@ -11398,27 +11431,34 @@ public:
     context_type context;
 
     void prepare_to_share_context() {
-        if constexpr (requires { typename Store::inner_type; })
-            causality::detail::context_access::prepare_to_share(context);
+        if constexpr (requires { typename Store::inner_type; }) {
+
+            constexpr std::size_t most_copied = shared_by_maps<typename Store::inner_type> ? 0 : 4;
+            causality::detail::context_access::prepare_to_share(context, most_copied);
+        }
     }
 
     void merge(const causal_state& other) { merge(other.store(), other.context); }
 
     void merge(const Store& other, const context_type& theirs) {
         (void)store();
+        if constexpr (looks_for_events) {
 
-        const bool has_added_event =
-            !looks_for_events && causality::detail::context_access::add_if_one_new(context, theirs);
+            if (!store().finds_events() && is_small(other, theirs))
+                store().prepare_to_find_events();
+        }
+        delta_events<Replica> few;
         bool is_complete = false;
         const coterie::detail::scope_exit undo([&] {
-            if (!is_complete) undo_merge(theirs, has_added_event);
+            if (!is_complete) undo_merge(theirs, few);
         });
-        if (has_added_event)
-            store().merge_delta(other, known_events<Replica>());
-        else
-            join(other, theirs);
+        const bool has_added_events = few.add(context, theirs);
+        if (!has_added_events)
+            join(context, other, theirs);
+        else if (!store().merge_delta(other, few))
+            join(few.those_with(event_status::known), other, theirs);
         is_complete = true;
-        if (!has_added_event) context.merge(theirs);
+        if (!has_added_events) context.merge(theirs);
         prepare_to_share_context();
     }
 
@@ -11440,7 +11480,8 @@ public:
 
     friend bool operator<=(const causal_state& a, const causal_state& b) {
         if (!b.context.includes(a.context)) return false;
-        if (b.store().finds_events() && b.is_small(a)) return a.gone_from(b).empty();
+        if (b.store().finds_events() && b.is_small(a.store(), a.context))
+            return a.gone_from(b).empty();
         return a.store().keeps_all_of(b.store(), a.context);
     }
     friend bool operator==(const causal_state& a, const causal_state& b) {
@@ -11456,33 +11497,23 @@ private:
         const std::size_t size = theirs.range_count() + other.rows_up_to(any);
         return size < store().rows_up_to(times * size + times) / times;
     }
-    [[nodiscard]] bool is_small(const causal_state& other) const {
-        return is_small(other.store(), other.context);
-    }
 
     [[gnu::noinline]] void unshare() {
         own_ = std::move(shared_.edit());
         shared_ = {};
     }
 
-    void join(const Store& other, const context_type& theirs) {
-        if constexpr (looks_for_events) {
-
-            if (!store().finds_events() && is_small(other, theirs))
-                store().prepare_to_find_events();
-        }
-        known_events<Replica> known;
-        if (known.find(context, theirs) && store().merge_delta(other, known)) return;
+    void join(const context_type& mine, const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
             if (store().finds_events() && is_small(other, theirs)) {
                 const auto seen = alive_in(theirs);
-                Store news = other.since(context);
+                Store news = other.since(mine);
                 store().remove_lost(seen, other, {});
                 store().absorb(std::move(news));
                 return;
             }
         }
-        store().merge(context, other, theirs);
+        store().merge(mine, other, theirs);
     }
 
     [[nodiscard]] std::vector<dot<Replica>> alive_in(const context_type& events) const {
@@ -11507,8 +11538,10 @@ private:
         return known;
     }
 
-    [[gnu::noinline]] void undo_merge(const context_type& theirs, bool has_added_event) {
-        if (has_added_event) context = context.without(theirs);
+    [[gnu::noinline]] void undo_merge(const context_type& theirs,
+                                      const delta_events<Replica>& few) {
+        const context_type added = few.those_with(event_status::added);
+        if (!added.empty()) context = context.without(added);
         store().put_back({}, theirs.without(context));
     }
 
@@ -12184,14 +12217,15 @@ template <class T>
 class layered_set {
 public:
     using layer = sorted_rows<held<T>>;
-    class const_iterator;
+    class cursor;
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
 
     [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
     [[nodiscard]] bool contains(const T& x) const {
         return base_.find(x) != nullptr || is_recent(x);
     }
 
-    [[nodiscard]] const_iterator begin() const { return const_iterator(*this); }
+    [[nodiscard]] const_iterator begin() const { return const_iterator(cursor(*this)); }
     [[nodiscard]] const_iterator end() const { return const_iterator(); }
 
     void insert(held<T>&& x) { layer_for(1).insert(std::move(x)); }
@@ -12267,42 +12301,27 @@ private:
 };
 
 template <class T>
-class layered_set<T>::const_iterator {
+class layered_set<T>::cursor {
     using place = layer::const_iterator;
 
 public:
-    using value_type = T;
-    using difference_type = std::ptrdiff_t;
-    using reference = const T&;
-    using pointer = const T*;
-    using iterator_category = place::iterator_category;
-
-    const_iterator() = default;
-    explicit const_iterator(const layered_set& set)
+    cursor() = default;
+    explicit cursor(const layered_set& set)
         : least_(set.base_.begin()), other_(set.recent_.begin()) {
         order();
     }
 
-    const T& operator*() const { return value_in(*least_); }
-    const T* operator->() const { return &**this; }
-    const_iterator& operator++() {
+    [[nodiscard]] const T& get() const { return value_in(*least_); }
+    void next() {
         ++least_;
         order();
-        return *this;
     }
-    const_iterator operator++(int) {
-        const_iterator before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(const const_iterator& a, const const_iterator& b) {
-        return a.least_ == b.least_;
-    }
+    bool operator==(const cursor& other) const { return least_ == other.least_; }
 
 private:
     void order() {
         if (other_ == place()) return;
-        if (least_ == place() || detail::is_less_value(value_in(*other_), **this))
+        if (least_ == place() || detail::is_less_value(value_in(*other_), get()))
             std::swap(least_, other_);
     }
 
@@ -12872,15 +12891,14 @@ public:
         if (!is_before(other)) return;
         if constexpr (detail::assigns_whole<T> &&
                       std::is_nothrow_copy_assignable_v<std::tuple<Timestamp, Replica>>) {
-            if (last_.has_value()) {
+            if (!last_.has_value()) return take_first(other);
 
-                std::get<2>(*last_) = std::get<2>(*other.last_);
-                std::get<1>(*last_) = std::get<1>(*other.last_);
-                std::get<0>(*last_) = std::get<0>(*other.last_);
-                return;
-            }
+            std::get<2>(*last_) = std::get<2>(*other.last_);
+            std::get<1>(*last_) = std::get<1>(*other.last_);
+            std::get<0>(*last_) = std::get<0>(*other.last_);
+        } else {
+            last_ = last_type(other.last_);
         }
-        last_ = last_type(other.last_);
     }
 
     [[nodiscard]] lww_register delta_since(const lww_register& other) const {
@@ -12910,6 +12928,11 @@ private:
         if (!last_.has_value() || !other.last_.has_value()) return other.last_.has_value();
         if (!coterie::detail::is_same_value(*timestamp(), *other.timestamp()))
             return coterie::detail::is_less_value(*timestamp(), *other.timestamp());
+        return loses_at_same_time(other);
+    }
+
+    [[gnu::noinline]] void take_first(const lww_register& other) { last_ = last_type(other.last_); }
+    [[nodiscard, gnu::noinline]] bool loses_at_same_time(const lww_register& other) const {
         if (!(*writer() == *other.writer())) return *writer() < *other.writer();
         return detail::loses_tie(*value(), *other.value());
     }
@@ -13318,31 +13341,21 @@ class dot_index {
 public:
     dot_index() = default;
     dot_index(const dot_index&) noexcept {}
-    dot_index(dot_index&& other) noexcept
-        : events_(std::move(other.events_)), is_built_(std::exchange(other.is_built_, false)) {}
+    dot_index(dot_index&&) noexcept = default;
     dot_index& operator=(const dot_index& other) noexcept {
         if (this != &other) forget();
         return *this;
     }
-    dot_index& operator=(dot_index&& other) noexcept {
-        events_ = std::move(other.events_);
-        is_built_ = std::exchange(other.is_built_, false);
-        return *this;
-    }
+    dot_index& operator=(dot_index&&) noexcept = default;
     ~dot_index() = default;
 
-    [[nodiscard]] bool is_built() const noexcept { return is_built_; }
-    void forget() noexcept {
-        if (!is_built_) return;
-        events_.clear();
-        is_built_ = false;
-    }
+    [[nodiscard]] bool is_built() const noexcept { return !events_.empty(); }
+    void forget() noexcept { events_.clear(); }
 
     void build(std::vector<dot_under_key<Replica>> all) {
         sort_by_key(all, nullptr);
         events_.clear();
         for (auto& x : all) events_.append(std::move(x));
-        is_built_ = true;
     }
 
     [[nodiscard]] const void* find(const dot<Replica>& d) const {
@@ -13384,7 +13397,6 @@ private:
     };
 
     sorted_rows<dot_under_key<Replica>, dot_of> events_;
-    bool is_built_ = false;
 };
 
 template <class Key, class Store, replica_name Replica>
@@ -13423,10 +13435,8 @@ public:
     [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
         if (entries_.size() >= most) return most;
         std::size_t rows = 0;
-        entries_.for_each_while([&](const row& e) {
-            rows += read(*e).rows_up_to(most - rows);
-            return rows < most;
-        });
+        for (auto e = entries_.begin(); e != entries_.end() && rows < most; ++e)
+            rows += read(**e).rows_up_to(most - rows);
         return rows;
     }
 
@@ -13475,10 +13485,8 @@ public:
 
     class new_place {
     public:
-        new_place(keyed_stores& stores, const Key& key)
-            : stores_(&stores), at_(stores.place_for(key)) {}
 
-        new_place(keyed_stores& stores, const Key& key, place found)
+        new_place(keyed_stores& stores, const Key& key, place found = nullptr)
             : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
         new_place(const new_place&) = delete;
         new_place& operator=(const new_place&) = delete;
@@ -13581,14 +13589,14 @@ public:
         entries_.join(std::move(news));
     }
 
-    bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
+    bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
         if (other.entries_.size() != 1) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
         typename dot_index<Replica>::change change(index_);
-        const bool is_merged = own.store().merge_delta(read(theirs), known);
+        const bool is_merged = own.store().merge_delta(read(theirs), events);
         if (is_merged && index_.is_built()) {
-            for (const dot<Replica>& d : known) index_.erase(d);
+            events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
             read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
         }
         change.is_complete = true;
@@ -14067,7 +14075,7 @@ private:
 
     template <class F>
     std::optional<crdt_errc> call(F& f, Value& value) {
-        const busy guard(*this);
+        const auto guard = refuse_changes();
         const auto error = detail::call_change(f, value, [&value](const Value& returned) {
 
             if (detail::shareable<Value> || !(returned <= value)) value.merge(returned);
@@ -14091,18 +14099,10 @@ private:
 
     class lent_value;
 
-    class busy {
-    public:
-        explicit busy(or_map& map) noexcept : map_(&map) {
-            map.loan().set_away(true, detail::causal<Value>);
-        }
-        busy(const busy&) = delete;
-        busy& operator=(const busy&) = delete;
-        ~busy() { map_->loan().set_away(false); }
-
-    private:
-        or_map* map_;
-    };
+    [[nodiscard]] auto refuse_changes() noexcept {
+        this->loan().set_away(true, detail::causal<Value>);
+        return coterie::detail::scope_exit([this] { this->loan().set_away(false); });
+    }
 };
 
 namespace detail {
@@ -14170,7 +14170,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
     const auto told = delta.state_.store().place_for(key);
     if (this->log() != nullptr) (void)taken.place_for(key);
     {
-        const busy guard(*this);
+        const auto guard = refuse_changes();
         lent_value lent(*this, key);
         detail::lending<Value> work(lent.value, &r);
         auto change = work.call(f);
@@ -14462,12 +14462,6 @@ public:
         words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
     }
 
-    [[nodiscard]] constexpr std::size_t last() const noexcept {
-        std::size_t w = word_count - 1;
-        while (words_[w] == 0) --w;
-        return w * 64 + 63 - static_cast<std::size_t>(std::countl_zero(words_[w]));
-    }
-
     template <class F>
     constexpr void for_each(F&& f) const {
 
@@ -14542,11 +14536,21 @@ class dot_block {
 public:
     using value_array = coterie::detail::small_vector<held<T>, 1>;
 
+    static constexpr std::size_t least_with_holes = 96;
+
     constexpr dot_block() noexcept {}
 
     [[nodiscard]] const block_mask& alive() const noexcept { return alive_; }
 
     [[nodiscard]] const value_array& values() const noexcept { return values_; }
+    [[nodiscard]] std::size_t size() const { return has_holes() ? alive_.count() : values_.size(); }
+
+    [[nodiscard]] std::span<const held<T>> run_from(const held<T>* at) const noexcept {
+        if (!has_holes()) return {at, values_.end()};
+        for (auto slot = static_cast<std::size_t>(at - values_.begin()); slot < block_dots; ++slot)
+            if (alive_.test(slot)) return {values_.begin() + slot, 1};
+        return {};
+    }
 
     [[nodiscard]] const T& at(std::size_t slot) const { return value_in(values_[place_of(slot)]); }
 
@@ -14554,13 +14558,21 @@ public:
 
     template <class F>
     void for_each(F&& f) const {
+        const bool by_slot = is_by_slot();
         std::size_t i = 0;
-        alive_.for_each([&](std::size_t slot) { f(slot, value_in(values_[i++])); });
+        alive_.for_each(
+            [&](std::size_t slot) { f(slot, value_in(values_[by_slot ? slot : i++])); });
     }
 
     void insert(std::size_t slot, held<T>&& x) {
-        if (!alive_.any_from(slot)) return append(slot, std::move(x));
-        values_.insert(values_.begin() + place_of(slot), std::move(x));
+        if (!is_by_slot() && !alive_.any_from(slot)) return append(slot, std::move(x));
+        const std::size_t place = place_of(slot);
+        if constexpr (may_have_holes)
+            if (!is_by_slot() && values_.size() - place >= least_with_holes) open_holes();
+        if (is_by_slot())
+            values_[slot] = std::move(x);
+        else
+            values_.insert(values_.begin() + place, std::move(x));
         alive_.set(slot);
     }
 
@@ -14579,26 +14591,61 @@ public:
     }
 
     void erase(std::size_t slot) {
+        if (has_holes()) {
+            [[maybe_unused]] const held<T> freed = std::move(values_[slot]);
+            alive_.reset(slot);
+            if (size() < least_with_holes) close_holes();
+            return;
+        }
         values_.erase(values_.begin() + place_of(slot));
         alive_.reset(slot);
         trim();
     }
+    void close_holes() {
+        if (has_holes()) pack_without({});
+    }
 
     std::size_t remove(const block_mask& removed);
 
-    std::size_t add(const block_mask& added, const dot_block& from);
+    void add(const block_mask& added, const dot_block& from);
 
     friend bool operator==(const dot_block& a, const dot_block& b) {
         if (!(a.alive_ == b.alive_)) return false;
+        if (a.has_holes() || b.has_holes()) {
+            bool is_same = true;
+            a.for_each([&](std::size_t slot, const T& x) {
+                is_same = is_same && coterie::detail::is_same_value(x, b.at(slot));
+            });
+            return is_same;
+        }
         return std::ranges::equal(a.values_, b.values_, [](const auto& x, const auto& y) {
             return coterie::detail::is_same_value(value_in(x), value_in(y));
         });
     }
 
 private:
-    [[nodiscard]] std::size_t place_of(std::size_t slot) const noexcept {
-        return values_.size() == block_dots ? slot : alive_.rank(slot);
+
+    static constexpr bool may_have_holes =
+        (std::is_trivially_default_constructible_v<held<T>> && std::is_trivially_copyable_v<T>) ||
+        std::same_as<T, std::string>;
+
+    [[nodiscard]] bool is_by_slot() const noexcept { return values_.size() == block_dots; }
+    [[nodiscard]] bool has_holes() const noexcept {
+        return may_have_holes && is_by_slot() && (~alive_).any();
     }
+    [[nodiscard]] std::size_t place_of(std::size_t slot) const noexcept {
+        return is_by_slot() ? slot : alive_.rank(slot);
+    }
+
+    [[gnu::noinline]] void open_holes() {
+        value_array all;
+        all.reserve(block_dots);
+        for (std::size_t slot = 0; slot < block_dots; ++slot) all.emplace_back();
+        std::size_t next = 0;
+        alive_.for_each([&](std::size_t slot) { all[slot] = std::move(values_[next++]); });
+        values_ = std::move(all);
+    }
+    void pack_without(const block_mask& removed);
 
     void trim() {
         if (2 * values_.size() < values_.capacity()) values_.shrink_to_fit();
@@ -14611,12 +14658,18 @@ private:
 template <class T>
 std::size_t dot_block<T>::remove(const block_mask& removed) {
     const std::size_t count = removed.count();
-    if (count < 8) {
+    if (count < 8)
         removed.for_each([this](std::size_t slot) { erase(slot); });
-        return count;
-    }
+    else
+        pack_without(removed);
+    return count;
+}
+
+template <class T>
+void dot_block<T>::pack_without(const block_mask& removed) {
     std::size_t from = 0, to = 0;
     alive_.for_each([&](std::size_t slot) {
+        if (is_by_slot()) from = slot;
         if (!removed.test(slot)) {
             if (from != to) values_[to] = std::move(values_[from]);
             ++to;
@@ -14626,21 +14679,18 @@ std::size_t dot_block<T>::remove(const block_mask& removed) {
     values_.erase(values_.begin() + to, values_.end());
     alive_ = alive_ & ~removed;
     trim();
-    return count;
 }
 
 template <class T>
-std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
+void dot_block<T>::add(const block_mask& added, const dot_block& from) {
     if (values_.empty() && added == from.alive_) {
         values_ = from.values_;
         alive_ = added;
-        return values_.size();
+        return;
     }
     const std::size_t count = added.count();
-    if (count < 4) {
-        added.for_each([&](std::size_t slot) { insert(slot, held<T>(from.at(slot))); });
-        return count;
-    }
+    if (count < 4 || is_by_slot())
+        return added.for_each([&](std::size_t slot) { insert(slot, held<T>(from.at(slot))); });
 
     value_array news;
     news.reserve(count);
@@ -14658,7 +14708,6 @@ std::size_t dot_block<T>::add(const block_mask& added, const dot_block& from) {
     }
     values_ = std::move(news);
     alive_ = alive_ | added;
-    return count;
 }
 
 }
@@ -14669,17 +14718,16 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 using causality::causal_context;
 using causality::dot_range;
 using causality::replica_name;
+using causality::detail::context_access;
 
 template <replica_name Replica>
 class seen_of {
 public:
     seen_of(const causal_context<Replica>& context, const Replica& r)
-        : seen_of(context, r, context.contiguous().at(r)) {}
+        : seen_of(context, r, context_access::read(context).seen.at(r)) {}
 
     seen_of(const causal_context<Replica>& context, const Replica& r, std::uint64_t contiguous)
-        : contiguous_(contiguous),
-          replica_(r),
-          cloud_(causality::detail::context_access::cloud(context)) {}
+        : contiguous_(contiguous), replica_(r), cloud_(context_access::read(context).cloud) {}
 
     [[nodiscard]] block_mask block(std::uint64_t number) const noexcept {
         if (contiguous_ >= (number + 1) * block_dots) return ~block_mask{};
@@ -14701,10 +14749,6 @@ public:
         return cloud_.empty() ? rest : rest & ~block(number);
     }
 
-    [[nodiscard]] bool is_nothing() const noexcept {
-        return contiguous_ == 0 && !cloud_.from(replica_, 0).is_of(replica_);
-    }
-
     [[nodiscard]] bool includes(std::uint64_t first, std::uint64_t last) const noexcept {
         if (last <= contiguous_) return true;
         const auto range = cloud_.from(replica_, last);
@@ -14722,7 +14766,7 @@ private:
 template <replica_name Replica>
 struct replica_walk {
     const causal_context<Replica>& context;
-    const causality::version_vector<Replica>& seen = context.contiguous();
+    const causality::version_vector<Replica>& seen = context_access::read(context).seen;
     std::size_t at = 0;
 
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] seen_of<Replica> seek(const Replica& r) {
@@ -14767,6 +14811,8 @@ public:
     };
 
     using column = std::span<const std::uint32_t>;
+
+    using selection = coterie::detail::small_vector<std::pair<std::uint32_t, block_mask>, 2>;
 
     [[nodiscard]] std::size_t rows() const noexcept { return rows_; }
 
@@ -14889,31 +14935,39 @@ public:
         order_.erase(kept, order_.end());
     }
 
-    std::size_t add_since(const causal_context<Replica>& mine, const dot_columns& other) {
-        const std::size_t before = rows_;
+    selection add_since(const causal_context<Replica>& mine, const dot_columns& other) {
+        selection added;
         block_array fresh;
         const std::uint32_t* own = order_.begin();
-        other.for_each_block_since(mine, [&](std::uint32_t theirs, const block_mask& unseen) {
-            const block& from = other.blocks_[theirs];
+        replica_walk<Replica> replicas{mine};
+        for (const std::uint32_t* next = other.order_.begin(); next != other.order_.end();) {
+            const block& from = other.blocks_[*next++];
+            const seen_of<Replica> seen = replicas.seek(from.replica);
+            if (from.number < seen.first_gap()) {
+                next = other.place_of(from.replica, seen.first_gap());
+                continue;
+            }
+            const block_mask unseen = seen.unseen(from.number, from.dots.alive());
+            if (!unseen.any()) continue;
             own = seek(own, from.replica, from.number);
             if (is_at(own, from)) {
                 dot_block<T>& dots = blocks_[*own].dots;
-                rows_ -= dots.values().size();
-                const coterie::detail::scope_exit count([&] { rows_ += dots.values().size(); });
-                dots.add(unseen & ~dots.alive(), from.dots);
+                rows_ -= dots.size();
+                const coterie::detail::scope_exit count([&] { rows_ += dots.size(); });
+                dots.add(added.emplace_back(*own, unseen & ~dots.alive()).second, from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
             }
-        });
-        if (!fresh.empty()) link_all(std::move(fresh));
-        return rows_ - before;
+        }
+        if (!fresh.empty()) link_all(std::move(fresh), added);
+        return added;
     }
 
     void compact() {
         block_array used;
         used.reserve(order_.size());
         for (std::uint32_t& ordinal : order_) {
-            used.push_back(std::move(blocks_[ordinal]));
+            used.emplace_back(std::move(blocks_[ordinal])).dots.close_holes();
             ordinal = static_cast<std::uint32_t>(used.size() - 1);
         }
         blocks_ = std::move(used);
@@ -14929,6 +14983,8 @@ public:
             f(column(std::exchange(first, end), end));
         }
     }
+
+    [[nodiscard]] std::span<const std::uint32_t> order() const { return order_; }
     [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
 
     template <class F>
@@ -14947,15 +15003,16 @@ public:
     }
 
     template <class F>
-    void for_each_row_since(const causal_context<Replica>& context, F&& f) const {
-        for_each_block_since(context, [&](std::uint32_t ordinal, const block_mask& unseen) {
+    void for_each_row_of(const selection& some, F&& f) const {
+        for (const auto& [ordinal, slots] : some) {
             const dot_block<T>& dots = blocks_[ordinal].dots;
-            if (unseen == dots.alive()) {
-                dots.for_each([&](std::size_t slot, const T& x) { f(row_at(ordinal, slot), x); });
+            const row first = row_at(ordinal, 0);
+            if (slots == dots.alive()) {
+                dots.for_each([&](std::size_t slot, const T& x) { f(first + slot, x); });
             } else {
-                unseen.for_each([&](std::size_t slot) { f(row_at(ordinal, slot), dots.at(slot)); });
+                slots.for_each([&](std::size_t slot) { f(first + slot, dots.at(slot)); });
             }
-        });
+        }
     }
 
     template <class F>
@@ -15010,10 +15067,6 @@ public:
         for (const block& b : blocks_) sum += b.dots.values().heap_bytes();
         return sum;
     }
-
-    class cursor;
-    [[nodiscard]] cursor begin() const { return cursor(*this, 0); }
-    [[nodiscard]] cursor end() const { return cursor(*this, order_.size()); }
 
 private:
     using block_array = coterie::detail::small_vector<block, 1>;
@@ -15084,22 +15137,6 @@ private:
     }
 
     template <class F>
-    void for_each_block_since(const causal_context<Replica>& context, F&& f) const {
-        replica_walk<Replica> replicas{context};
-        for (const std::uint32_t* at = order_.begin(); at != order_.end();) {
-            const block& b = blocks_[*at];
-            const seen_of<Replica> seen = replicas.seek(b.replica);
-            if (b.number < seen.first_gap()) {
-                at = place_of(b.replica, seen.first_gap());
-                continue;
-            }
-            if (const block_mask rest = seen.unseen(b.number, b.dots.alive()); rest.any())
-                f(*at, rest);
-            ++at;
-        }
-    }
-
-    template <class F>
     void for_each_lost_block(const dot_columns& other, const causal_context<Replica>& theirs,
                              F&& f) const {
         replica_walk<Replica> replicas{theirs};
@@ -15113,9 +15150,7 @@ private:
                     other.is_at(beside, b) ? &other.blocks_[*beside++] : nullptr;
                 const block_mask& alive = b.dots.alive();
                 if (kept != nullptr && !(alive & ~kept->dots.alive()).any()) continue;
-                const seen_of<Replica> seen = replicas.seek(b.replica);
-                if (seen.is_nothing()) continue;
-                block_mask lost = alive & seen.block(b.number);
+                block_mask lost = alive & replicas.seek(b.replica).block(b.number);
                 if (kept != nullptr) lost = lost & ~kept->dots.alive();
                 if (lost.any()) f(*own, lost);
             }
@@ -15133,7 +15168,7 @@ private:
     }
 
     std::uint32_t acquire(block&& b) {
-        rows_ += b.dots.values().size();
+        rows_ += b.dots.size();
         if (free_ == 0) {
             reserve_blocks(blocks_.size() + 1);
             blocks_.push_back(std::move(b));
@@ -15157,9 +15192,11 @@ private:
         return ordinal;
     }
 
-    void link_all(block_array&& fresh) {
+    void link_all(block_array&& fresh, selection& added) {
+        added.reserve(added.size() + fresh.size());
+        const auto note = [&](std::uint32_t o) { added.emplace_back(o, blocks_[o].dots.alive()); };
         if (fresh.size() <= 4) {
-            for (block& b : fresh) link(std::move(b));
+            for (block& b : fresh) note(link(std::move(b)));
             return;
         }
         reserve_blocks(order_.size() + fresh.size());
@@ -15169,7 +15206,7 @@ private:
         for (block& b : fresh) {
             while (own != order_.end() && is_before(blocks_[*own], b.replica, b.number))
                 order.push_back(*own++);
-            order.push_back(acquire(std::move(b)));
+            note(order.emplace_back(acquire(std::move(b))));
         }
         while (own != order_.end()) order.push_back(*own++);
         order_ = std::move(order);
@@ -15179,41 +15216,6 @@ private:
     coterie::detail::small_vector<std::uint32_t, 4> order_;
     coterie::detail::content_count free_;
     coterie::detail::content_count rows_;
-};
-
-template <class T, replica_name Replica>
-class dot_columns<T, Replica>::cursor {
-public:
-    cursor() = default;
-    cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {
-        enter();
-    }
-
-    [[nodiscard]] bool is_at_end() const { return at_ == nullptr; }
-
-    [[nodiscard]] const T& value() const { return value_in(*at_); }
-
-    void next() {
-        if (++at_ != end_) return;
-        ++place_;
-        enter();
-    }
-
-    friend bool operator==(const cursor& a, const cursor& b) { return a.at_ == b.at_; }
-
-private:
-    void enter() {
-        at_ = nullptr;
-        if (place_ == columns_->order_.size()) return;
-        const auto& values = columns_->blocks_[columns_->order_[place_]].dots.values();
-        at_ = values.begin();
-        end_ = values.end();
-    }
-
-    const dot_columns* columns_ = nullptr;
-    std::size_t place_ = 0;
-    const held<T>* at_ = nullptr;
-    const held<T>* end_ = nullptr;
 };
 
 }
@@ -15370,14 +15372,13 @@ void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
         encode_to(w, columns.block_at(column.front()).replica);
         encode_runs(w, runs);
         for (const std::uint32_t ordinal : column) {
-            for (const held<T>& value : columns.block_at(ordinal).dots.values()) {
-                const T& x = value_in(value);
+            columns.block_at(ordinal).dots.for_each([&w](std::size_t, const T& x) {
                 if constexpr (coterie::detail::wire_word<T>) {
                     w.fixed(x);
                 } else {
                     coterie::detail::encode_element<T>(w, x);
                 }
-            }
+            });
         }
     });
 }
@@ -15476,8 +15477,8 @@ public:
         return std::min(rows(), most);
     }
 
-    [[nodiscard, gnu::flatten]] bool contains(const T& x) const {
-        return index_.is_built() ? index_.find(hash(x), has(x)).has_value() : columns_.contains(x);
+    [[nodiscard]] bool contains(const T& x) const {
+        return index_.is_built() ? is_in_index(x) : columns_.contains(x);
     }
 
     template <class F>
@@ -15570,18 +15571,19 @@ public:
     void merge(const causal_context<Replica>& mine, const dot_table& other,
                const causal_context<Replica>& theirs) {
         columns_.remove_lost(other.columns_, theirs, [this](row r) { remove_from_index(r); });
-        const std::size_t added = columns_.add_since(mine, other.columns_);
-        if (added != 0) index_since(mine, added);
+        const std::size_t kept = rows();
+        const auto added = columns_.add_since(mine, other.columns_);
+        if (!added.empty()) index_added(added, rows() - kept);
         trim();
     }
 
-    [[gnu::flatten]] bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
-        if (!known.are_alive_in(*this)) return false;
-        for (const dot<Replica>& d : known) {
+    [[gnu::flatten]] bool merge_delta(const dot_table& other, const delta_events<Replica>& events) {
+        if (!events.are_known_alive_in(*this)) return false;
+        events.for_each_known([&](const dot<Replica>& d) {
             if (!other.is_alive(d)) erase(d);
-        }
+        });
         other.for_each([&](const dot<Replica>& d, const T& x) {
-            if (!known.contains(d)) insert(d, x);
+            if (!events.was_known(d)) insert(d, x);
         });
         return true;
     }
@@ -15709,9 +15711,10 @@ public:
         return index_.bytes() + columns_.bytes() + doubles_.size() * sizeof(double_row);
     }
 
-    class iterator;
-    [[nodiscard]] iterator begin() const { return iterator(*this, columns_.begin()); }
-    [[nodiscard]] iterator end() const { return iterator(*this, columns_.end()); }
+    class cursor;
+    using iterator = coterie::detail::cursor_iterator<cursor>;
+    [[nodiscard]] iterator begin() const { return iterator(cursor(*this)); }
+    [[nodiscard]] iterator end() const { return iterator(); }
 
 private:
     using row = coterie::detail::row_index::row;
@@ -15726,6 +15729,7 @@ private:
 
     static constexpr std::size_t most_without_index =
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
+    static_assert(most_without_index < dot_block<T>::least_with_holes);
 
     [[nodiscard]] std::uint64_t hash(const T& x) const {
         return index_.is_built() ? coterie::detail::hash_in_table(index_.key(), x) : 0;
@@ -15733,6 +15737,10 @@ private:
 
     [[nodiscard]] auto has(const T& x) const {
         return [&](row r) { return detail::is_same_key(x, columns_.value_of(r)); };
+    }
+
+    [[nodiscard, gnu::flatten]] bool is_in_index(const T& x) const {
+        return index_.find(hash(x), has(x)).has_value();
     }
 
     [[nodiscard]] std::optional<row> first_row(const T& x, std::uint64_t code) const {
@@ -15795,14 +15803,14 @@ private:
         duplicates_ -= 1;
     }
 
-    void index_since(const causal_context<Replica>& context, std::size_t count) {
+    void index_added(const dot_columns<T, Replica>::selection& added, std::size_t count) {
         if (index_.has_room(count)) {
-            return add_to_index(*this, [&](auto&& f) { columns_.for_each_row_since(context, f); });
+            return add_to_index(*this, [&](auto&& f) { columns_.for_each_row_of(added, f); });
         }
         bool needs_index = index_.is_built() || rows() > most_without_index;
         if (!needs_index) {
-            columns_.for_each_row_since(
-                context, [&](row, const T& x) { needs_index |= columns_.count(x) > 1; });
+            columns_.for_each_row_of(
+                added, [&](row, const T& x) { needs_index |= columns_.count(x) > 1; });
         }
         if (needs_index) build_index();
     }
@@ -15871,46 +15879,38 @@ private:
 };
 
 template <class T, replica_name Replica>
-class dot_table<T, Replica>::iterator {
+class dot_table<T, Replica>::cursor {
 public:
-    using value_type = T;
-    using difference_type = std::ptrdiff_t;
-    using reference = const T&;
-    using pointer = const T*;
+    cursor() = default;
+    explicit cursor(const dot_table& table) : table_(&table) { take_next_run(); }
 
-    using iterator_category = std::forward_iterator_tag;
-
-    iterator() = default;
-    iterator(const dot_table& table, dot_columns<T, Replica>::cursor at) : table_(&table), at_(at) {
-        settle();
+    [[nodiscard]] const T& get() const { return value_in(*at_); }
+    void next() {
+        do {
+            if (++at_ == end_) take_next_run();
+        } while (table_->duplicates_ != 0 && at_ != nullptr && is_duplicate());
     }
-
-    const T& operator*() const { return at_.value(); }
-    const T* operator->() const { return &**this; }
-    iterator& operator++() {
-        at_.next();
-        settle();
-        return *this;
-    }
-    iterator operator++(int) {
-        iterator before = *this;
-        ++*this;
-        return before;
-    }
-    friend bool operator==(const iterator& a, const iterator& b) { return a.at_ == b.at_; }
+    bool operator==(const cursor& other) const { return at_ == other.at_; }
 
 private:
-
-    void settle() {
-        while (table_->duplicates_ != 0 && !at_.is_at_end() &&
-               &table_->columns_.value_of(*table_->first_row(**this, table_->hash(**this))) !=
-                   &**this) {
-            at_.next();
+    [[nodiscard]] bool is_duplicate() const {
+        return &table_->columns_.value_of(*table_->first_row(get(), table_->hash(get()))) != &get();
+    }
+    void take_next_run() {
+        const auto& columns = table_->columns_;
+        for (; place_ < columns.order().size(); ++place_, at_ = nullptr) {
+            const auto& dots = columns.block_at(columns.order()[place_]).dots;
+            const auto run = dots.run_from(at_ == nullptr ? dots.values().begin() : at_);
+            at_ = run.data();
+            end_ = at_ + run.size();
+            if (!run.empty()) return;
         }
     }
 
     const dot_table* table_ = nullptr;
-    dot_columns<T, Replica>::cursor at_;
+    std::size_t place_ = 0;
+    const held<T>* at_ = nullptr;
+    const held<T>* end_ = nullptr;
 };
 
 }
@@ -28178,23 +28178,17 @@ public:
                                                         std::uint32_t tokens = 1);
 
     [[nodiscard]] std::size_t size() const noexcept {
-        const lock_holder held(lock_);
+        const auto held = hold(lock_);
         return table_.size();
     }
 
 private:
     using table = bucket_table<Key>;
 
-    class lock_holder {
-    public:
-        explicit lock_holder(Sharing::lock& lock) noexcept : lock_(&lock) { lock_->acquire(); }
-        lock_holder(const lock_holder&) = delete;
-        lock_holder& operator=(const lock_holder&) = delete;
-        ~lock_holder() { lock_->release(); }
-
-    private:
-        Sharing::lock* lock_;
-    };
+    [[nodiscard]] static auto hold(Sharing::lock& lock) noexcept {
+        lock.acquire();
+        return coterie::detail::scope_exit([&lock] { lock.release(); });
+    }
 
     expected<void, rate_refusal> take(table::bucket& from, steady_time now,
                                       std::uint32_t tokens) const noexcept;
@@ -28222,7 +28216,7 @@ expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
     const Key& key, steady_time now, std::uint32_t tokens) {
     const std::size_t hash = hasher_(key);
     {
-        const lock_holder held(lock_);
+        const auto held = hold(lock_);
         if (auto* const known = table_.find(key, hash)) {
             table_.touch(*known, meter_.units(now) - protect_for_);
             return take(*known, now, tokens);
@@ -28230,7 +28224,7 @@ expected<void, rate_refusal> basic_keyed_rate_limiter<Key, Sharing>::try_take(
     }
 
     auto spare = table::make_node(key, hash);
-    const lock_holder held(lock_);
+    const auto held = hold(lock_);
 
     if (auto* const known = table_.find(key, hash)) return take(*known, now, tokens);
     return take(table_.insert(spare), now, tokens);
@@ -60702,13 +60696,12 @@ public:
     }
 
     [[nodiscard]] bool is_complete(std::uint64_t mark) const noexcept {
-        if ((mark & has_view) == 0)
-            return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
+        if (!names_view(mark)) return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
         return (mark | changing) == (make(true) | changing);
     }
 
     [[nodiscard]] std::uint64_t later_view(std::uint64_t mark) const noexcept {
-        if ((mark & has_view) == 0) return 0;
+        if (!names_view(mark)) return 0;
         const bool was_changing = (mark & changing) != 0;
 
         if (!was_changing && (mark & ring_mask) == ring_) return 0;
@@ -60718,10 +60711,15 @@ public:
     }
 
 private:
-    static constexpr std::uint64_t has_view = std::uint64_t{1} << 63;
-    static constexpr std::uint64_t changing = std::uint64_t{1} << 62;
-    static constexpr std::uint64_t complete = std::uint64_t{1} << 61;
-    static constexpr unsigned number_shift = 37;
+
+    [[nodiscard]] bool names_view(std::uint64_t mark) const noexcept {
+        return mark >= has_view && mark < incomplete_mark && mark != settled_;
+    }
+
+    static constexpr std::uint64_t has_view = std::uint64_t{1} << 61;
+    static constexpr std::uint64_t changing = std::uint64_t{1} << 60;
+    static constexpr std::uint64_t complete = std::uint64_t{1} << 59;
+    static constexpr unsigned number_shift = 35;
     static constexpr std::uint64_t largest_number = (std::uint64_t{1} << 24) - 1;
     static constexpr std::uint64_t ring_mask = (std::uint64_t{1} << number_shift) - 1;
 

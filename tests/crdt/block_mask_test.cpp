@@ -36,7 +36,6 @@ void check_equal(const block_mask& mask, const slots& wanted) {
     REQUIRE(mask == mask_of(wanted));
     REQUIRE(mask.any() == !wanted.empty());
     REQUIRE(mask.count() == wanted.size());
-    if (!wanted.empty()) REQUIRE(mask.last() == *wanted.rbegin());
     std::size_t before = 0, wrong = 0;
     for (std::size_t slot = 0; slot < block_dots; ++slot) {
         if (mask.rank(slot) != before || mask.test(slot) != wanted.contains(slot)) ++wrong;

@@ -26,7 +26,8 @@ void check_equal(const block& b, const plain_block& plain) {
         walked.emplace_hint(walked.end(), slot, x);
     });
     REQUIRE(walked == plain);
-    REQUIRE(b.values().size() == plain.size());
+    REQUIRE(b.size() == plain.size());
+    if (plain.size() < block::least_with_holes) REQUIRE(b.values().size() == plain.size());
     REQUIRE(b.alive().count() == plain.size());
     for (const auto& [slot, x] : plain) {
         if (b.at(slot) != x) FAIL("another value in slot " << slot);
@@ -41,13 +42,15 @@ TEST_CASE("a dot_block is a map from slots to values") {
         block a, b;
         plain_block plain_a, plain_b;
         for (int step = 0; step < 40; ++step) {
-            const std::size_t slot = random() % block_dots;
-            const std::string x = std::to_string(random());
-            if (!plain_a.contains(slot)) a.insert(slot, std::string(x));
-            plain_a.emplace(slot, x);
+            // Many insertions in no order give a block holes.
+            for (int n = round % 2 == 0 ? 1 : 60; n > 0; --n) {
+                const std::size_t slot = random() % block_dots;
+                const std::string x = std::to_string(random());
+                if (plain_a.emplace(slot, x).second) a.insert(slot, std::string(x));
+            }
             if (random() % 4 == 0) {
                 // A few slots or many, and all of them now and then.
-                const std::uint64_t one_in = std::uint64_t{1} << random() % 5;
+                const std::uint64_t one_in = std::uint64_t{1} << random() % 8;
                 block_mask removed;
                 std::size_t count = 0;
                 std::erase_if(plain_a, [&](const auto& entry) {
@@ -62,13 +65,11 @@ TEST_CASE("a dot_block is a map from slots to values") {
                 // What the one has and the other has not, or a part of that.
                 const std::uint64_t one_in = 1 + random() % 2;
                 block_mask added;
-                std::size_t count = 0;
                 for (const auto& [s, y] : plain_a) {
                     if (random() % one_in != 0 || !plain_b.emplace(s, y).second) continue;
                     added.set(s);
-                    ++count;
                 }
-                REQUIRE(b.add(added, a) == count);
+                b.add(added, a);
                 check_equal(b, plain_b);
             }
             check_equal(a, plain_a);

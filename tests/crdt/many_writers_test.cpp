@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <coterie/core/random.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/crdt/or_set.hpp>
 
 #include "support/catch.hpp"
@@ -48,5 +49,38 @@ TEST_CASE("a set has what was added and not removed, however its deltas are shuf
         CHECK(replica.size() == model.size());
         CHECK((std::set<std::string>(replica.begin(), replica.end()) == model));
         CHECK((replica == origin));
+    }
+}
+
+TEST_CASE("a set that lacks some of its shuffled deltas is like one that got them in order") {
+    using numbers = coterie::crdt::or_set<int, std::uint64_t>;
+    coterie::rng random(coterie::test::seed());
+    numbers origin;
+    numbers ordered;
+    std::vector<int> model;
+    std::vector<numbers> deltas;
+    for (int element = 1; element <= 1'200; ++element) {
+        const numbers delta = origin.add(1, element).value();
+        if (random() % 4 == 0) continue;
+        deltas.push_back(delta);
+        ordered.merge(delta);
+        model.push_back(element);
+    }
+    std::shuffle(deltas.begin(), deltas.end(), random);
+    numbers shuffled;
+    for (const numbers& delta : deltas) shuffled.merge(delta);
+
+    // The set shrinks through all of its layouts.
+    while (!model.empty()) {
+        REQUIRE(std::vector<int>(shuffled.begin(), shuffled.end()) == model);
+        REQUIRE_FALSE(shuffled.contains(0));
+        REQUIRE((shuffled == ordered && ordered == shuffled));
+        REQUIRE(coterie::encode(shuffled) == coterie::encode(ordered));
+        REQUIRE(shuffled.delta_since({}).size() == model.size());
+        for (int i = 0; i < 20 && !model.empty(); ++i) {
+            const int element = model[random() % model.size()];
+            shuffled.merge(ordered.remove(2, element));
+            std::erase(model, element);
+        }
     }
 }

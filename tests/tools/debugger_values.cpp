@@ -125,6 +125,8 @@ int main() {
     crdt::dw_flag<> off;
     // gdb: g_set of 400 = {0, 1, 2, [...] 197, 198, 199...}
     crdt::g_set<int> many;
+    // gdb: or_set of 150 = {1, 2, 3, [...] 148, 149, 150}
+    crdt::or_set<int> reordered;
 
     const bool has_time = hybrid_clock.now() && hybrid_clock.now() && hybrid_clock.now() &&
                           atomic_hybrid.now() && atomic_hybrid.now();
@@ -171,6 +173,10 @@ int main() {
     best.assign(3);
     is_done = is_done && on.enable(ann) && off.disable(ann);
     for (int i = 0; i < 400; ++i) many.add(i);
+    crdt::or_set<int> origin;
+    const auto late = origin.add(ann, 1).value();
+    for (int i = 2; i <= 150; ++i) reordered.merge(origin.add(ann, i).value());
+    reordered.merge(late);
     stop_here();
     return is_done ? 0 : 1;
 }

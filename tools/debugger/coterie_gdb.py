@@ -107,12 +107,20 @@ def total(table):
     return sum(int(counter) for _, counter in counters(table))
 
 
+def dot_block(block):
+    """The values of a dot_block. One that has a place for each of its 512 slots may have holes."""
+    words = block["alive_"]["words_"]["_M_elems"]
+    is_packed = int(block["values_"]["size_"]) < 512
+    return (value for slot, value in enumerate(array(block["values_"]))
+            if is_packed or int(words[slot // 64]) >> slot % 64 & 1)
+
+
 def dot_table(table):
     """The different values of a dot_table."""
     columns = table["columns_"]
     seen = set()
     for ordinal in array(columns["order_"]):
-        for value in array(columns["blocks_"]["data_"][int(ordinal)]["dots"]["values_"]):
+        for value in dot_block(columns["blocks_"]["data_"][int(ordinal)]["dots"]):
             if table["duplicates_"]["n_"]:
                 if text(value) in seen:
                     continue

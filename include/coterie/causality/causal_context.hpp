@@ -190,26 +190,17 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-/// Lets a store walk the cloud, and a map share its context with the values that `find` returns.
+/// Lets the library read a context without pinning it, and a map share its context with the values that `find` returns.
 struct detail::context_access {
     template <class Replica>
-    static const auto& cloud(const causal_context<Replica>& context) {
-        return context.read().cloud;
+    static const auto& read(const causal_context<Replica>& context) {
+        return context.read();
     }
 
+    /// Returns: whether the event was new.
     template <class Replica>
-    static const auto& seen(const causal_context<Replica>& context) {
-        return context.read().seen;
-    }
-
-    /// Adds `other` if it is one event after a gap, as the context of most deltas is, and that is new. Returns: whether it did.
-    template <class Replica>
-    static bool add_if_one_new(causal_context<Replica>& context,
-                               const causal_context<Replica>& other) {
-        const auto& [seen, ranges] = other.read();
-        if (!seen.empty() || ranges.size() != 1) return false;
-        const dot_range<Replica>& only = *ranges.begin().at;
-        return only.first == only.last && context.add(only);
+    static bool add(causal_context<Replica>& context, const dot<Replica>& d) {
+        return context.add({d.replica, d.counter, d.counter});
     }
 
     /// Moves a context to the heap if it has more than a few ranges, or more than `most_replicas` in its vector. `share`

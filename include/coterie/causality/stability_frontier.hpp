@@ -55,7 +55,7 @@ public:
     }
     /// \copydoc observe
     expected<void, causality_errc> observe(const Member& m, const causal_context<Replica>& seen) {
-        return observe(m, detail::context_access::seen(seen));
+        return observe(m, detail::context_access::read(seen).seen);
     }
 
     /// Adds a member. From now on an event is stable only if this member has seen it too. It must start with the

@@ -96,12 +96,6 @@ public:
         for (std::size_t w = 0; w < slot / 64; ++w) words_[w] = 0;
         words_[slot / 64] &= ~std::uint64_t{0} << slot % 64;
     }
-    /// The last slot in the set. Requires: any().
-    [[nodiscard]] constexpr std::size_t last() const noexcept {
-        std::size_t w = word_count - 1;
-        while (words_[w] == 0) --w;
-        return w * 64 + 63 - static_cast<std::size_t>(std::countl_zero(words_[w]));
-    }
     /// Calls `f(slot)` for each slot in the set, in order.
     template <class F>
     constexpr void for_each(F&& f) const {

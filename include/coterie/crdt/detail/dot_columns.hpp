@@ -59,6 +59,8 @@ public:
     };
     /// The ordinals of the blocks of one replica, in the order of their numbers.
     using column = std::span<const std::uint32_t>;
+    /// Some rows: the ordinals of their blocks, each with their slots.
+    using selection = coterie::detail::small_vector<std::pair<std::uint32_t, block_mask>, 2>;
 
     /// Rows, one for each dot.
     [[nodiscard]] std::size_t rows() const noexcept { return rows_; }
@@ -191,33 +193,41 @@ public:
         order_.erase(kept, order_.end());
     }
 
-    /// Adds the rows of `other` that `mine` has not seen; where a copy throws, some of them. Returns: how many.
-    std::size_t add_since(const causal_context<Replica>& mine, const dot_columns& other) {
-        const std::size_t before = rows_;
+    /// Adds the rows of `other` that `mine` has not seen; where a copy throws, some of them. Returns: these rows.
+    selection add_since(const causal_context<Replica>& mine, const dot_columns& other) {
+        selection added;
         block_array fresh;
         const std::uint32_t* own = order_.begin();
-        other.for_each_block_since(mine, [&](std::uint32_t theirs, const block_mask& unseen) {
-            const block& from = other.blocks_[theirs];
+        replica_walk<Replica> replicas{mine};
+        for (const std::uint32_t* next = other.order_.begin(); next != other.order_.end();) {
+            const block& from = other.blocks_[*next++];
+            const seen_of<Replica> seen = replicas.seek(from.replica);
+            if (from.number < seen.first_gap()) {
+                next = other.place_of(from.replica, seen.first_gap());
+                continue;
+            }
+            const block_mask unseen = seen.unseen(from.number, from.dots.alive());
+            if (!unseen.any()) continue;
             own = seek(own, from.replica, from.number);
             if (is_at(own, from)) {
                 dot_block<T>& dots = blocks_[*own].dots;
-                rows_ -= dots.values().size();
-                const coterie::detail::scope_exit count([&] { rows_ += dots.values().size(); });
-                dots.add(unseen & ~dots.alive(), from.dots);
+                rows_ -= dots.size();
+                const coterie::detail::scope_exit count([&] { rows_ += dots.size(); });
+                dots.add(added.emplace_back(*own, unseen & ~dots.alive()).second, from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
             }
-        });
-        if (!fresh.empty()) link_all(std::move(fresh));
-        return rows_ - before;
+        }
+        if (!fresh.empty()) link_all(std::move(fresh), added);
+        return added;
     }
 
-    /// Gives back the memory of free blocks. This changes the rows of all values.
+    /// Gives back the memory of free blocks and of holes. This changes the rows of all values.
     void compact() {
         block_array used;
         used.reserve(order_.size());
         for (std::uint32_t& ordinal : order_) {
-            used.push_back(std::move(blocks_[ordinal]));
+            used.emplace_back(std::move(blocks_[ordinal])).dots.close_holes();
             ordinal = static_cast<std::uint32_t>(used.size() - 1);
         }
         blocks_ = std::move(used);
@@ -234,6 +244,8 @@ public:
             f(column(std::exchange(first, end), end));
         }
     }
+    /// Returns the ordinals of all blocks: by replica, then by number.
+    [[nodiscard]] std::span<const std::uint32_t> order() const { return order_; }
     [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
 
     /// Calls `f(dot, value)` for all rows: by replica, then by counter.
@@ -253,17 +265,18 @@ public:
         }
     }
 
-    /// Calls `f(row, value)` for the rows that a context has not seen.
+    /// Calls `f(row, value)` for some rows.
     template <class F>
-    void for_each_row_since(const causal_context<Replica>& context, F&& f) const {
-        for_each_block_since(context, [&](std::uint32_t ordinal, const block_mask& unseen) {
+    void for_each_row_of(const selection& some, F&& f) const {
+        for (const auto& [ordinal, slots] : some) {
             const dot_block<T>& dots = blocks_[ordinal].dots;
-            if (unseen == dots.alive()) {
-                dots.for_each([&](std::size_t slot, const T& x) { f(row_at(ordinal, slot), x); });
+            const row first = row_at(ordinal, 0);
+            if (slots == dots.alive()) {
+                dots.for_each([&](std::size_t slot, const T& x) { f(first + slot, x); });
             } else {
-                unseen.for_each([&](std::size_t slot) { f(row_at(ordinal, slot), dots.at(slot)); });
+                slots.for_each([&](std::size_t slot) { f(first + slot, dots.at(slot)); });
             }
-        });
+        }
     }
 
     /// Calls `f(dot, value)` for the rows that `theirs` has seen and `other` has not, in the order of for_each.
@@ -322,11 +335,6 @@ public:
         for (const block& b : blocks_) sum += b.dots.values().heap_bytes();
         return sum;
     }
-
-    /// A place in the order of for_each, or the end.
-    class cursor;
-    [[nodiscard]] cursor begin() const { return cursor(*this, 0); }
-    [[nodiscard]] cursor end() const { return cursor(*this, order_.size()); }
 
 private:
     using block_array = coterie::detail::small_vector<block, 1>;
@@ -400,23 +408,6 @@ private:
         return at != order_.end() && is_block(blocks_[*at], b.replica, b.number);
     }
 
-    /// Calls `f(ordinal, slots)` for the blocks with rows that a context has not seen.
-    template <class F>
-    void for_each_block_since(const causal_context<Replica>& context, F&& f) const {
-        replica_walk<Replica> replicas{context};
-        for (const std::uint32_t* at = order_.begin(); at != order_.end();) {
-            const block& b = blocks_[*at];
-            const seen_of<Replica> seen = replicas.seek(b.replica);
-            if (b.number < seen.first_gap()) {
-                at = place_of(b.replica, seen.first_gap());
-                continue;
-            }
-            if (const block_mask rest = seen.unseen(b.number, b.dots.alive()); rest.any())
-                f(*at, rest);
-            ++at;
-        }
-    }
-
     /// Calls `f(ordinal, slots)` for the blocks with rows that `theirs` has seen and `other` has not, in order.
     template <class F>
     void for_each_lost_block(const dot_columns& other, const causal_context<Replica>& theirs,
@@ -432,9 +423,7 @@ private:
                     other.is_at(beside, b) ? &other.blocks_[*beside++] : nullptr;
                 const block_mask& alive = b.dots.alive();
                 if (kept != nullptr && !(alive & ~kept->dots.alive()).any()) continue;
-                const seen_of<Replica> seen = replicas.seek(b.replica);
-                if (seen.is_nothing()) continue;
-                block_mask lost = alive & seen.block(b.number);
+                block_mask lost = alive & replicas.seek(b.replica).block(b.number);
                 if (kept != nullptr) lost = lost & ~kept->dots.alive();
                 if (lost.any()) f(*own, lost);
             }
@@ -453,7 +442,7 @@ private:
     }
     /// Stores a block that is not in the order yet. Returns: its ordinal.
     std::uint32_t acquire(block&& b) {
-        rows_ += b.dots.values().size();
+        rows_ += b.dots.size();
         if (free_ == 0) {
             reserve_blocks(blocks_.size() + 1);
             blocks_.push_back(std::move(b));
@@ -476,10 +465,12 @@ private:
         order_.insert(at, ordinal);
         return ordinal;
     }
-    /// Adds blocks that are in order, and not there.
-    void link_all(block_array&& fresh) {
+    /// Adds blocks that are in order, and not there. Appends their rows to `added`.
+    void link_all(block_array&& fresh, selection& added) {
+        added.reserve(added.size() + fresh.size());
+        const auto note = [&](std::uint32_t o) { added.emplace_back(o, blocks_[o].dots.alive()); };
         if (fresh.size() <= 4) {  // Each moves the order after it.
-            for (block& b : fresh) link(std::move(b));
+            for (block& b : fresh) note(link(std::move(b)));
             return;
         }
         reserve_blocks(order_.size() + fresh.size());
@@ -489,7 +480,7 @@ private:
         for (block& b : fresh) {
             while (own != order_.end() && is_before(blocks_[*own], b.replica, b.number))
                 order.push_back(*own++);
-            order.push_back(acquire(std::move(b)));
+            note(order.emplace_back(acquire(std::move(b))));
         }
         while (own != order_.end()) order.push_back(*own++);
         order_ = std::move(order);
@@ -499,43 +490,6 @@ private:
     coterie::detail::small_vector<std::uint32_t, 4> order_;  // of the blocks: by replica and number
     coterie::detail::content_count free_;  // a free block's ordinal plus one, or zero
     coterie::detail::content_count rows_;
-};
-
-// --- details ---------------------------------------------------------------------------------------
-
-template <class T, replica_name Replica>
-class dot_columns<T, Replica>::cursor {
-public:
-    cursor() = default;
-    cursor(const dot_columns& columns, std::size_t place) : columns_(&columns), place_(place) {
-        enter();
-    }
-
-    [[nodiscard]] bool is_at_end() const { return at_ == nullptr; }
-    /// Requires: not at the end.
-    [[nodiscard]] const T& value() const { return value_in(*at_); }
-    /// Requires: not at the end.
-    void next() {
-        if (++at_ != end_) return;
-        ++place_;
-        enter();
-    }
-
-    friend bool operator==(const cursor& a, const cursor& b) { return a.at_ == b.at_; }
-
-private:
-    void enter() {
-        at_ = nullptr;
-        if (place_ == columns_->order_.size()) return;
-        const auto& values = columns_->blocks_[columns_->order_[place_]].dots.values();
-        at_ = values.begin();
-        end_ = values.end();
-    }
-
-    const dot_columns* columns_ = nullptr;
-    std::size_t place_ = 0;         // in the order of the blocks
-    const held<T>* at_ = nullptr;   // null at the end
-    const held<T>* end_ = nullptr;  // of the block
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -42,14 +42,13 @@ void encode_columns(writer& w, const dot_columns<T, Replica>& columns) {
         encode_to(w, columns.block_at(column.front()).replica);
         encode_runs(w, runs);
         for (const std::uint32_t ordinal : column) {
-            for (const held<T>& value : columns.block_at(ordinal).dots.values()) {
-                const T& x = value_in(value);
+            columns.block_at(ordinal).dots.for_each([&w](std::size_t, const T& x) {
                 if constexpr (coterie::detail::wire_word<T>) {
                     w.fixed(x);
                 } else {
                     coterie::detail::encode_element<T>(w, x);
                 }
-            }
+            });
         }
     });
 }

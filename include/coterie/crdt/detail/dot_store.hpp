@@ -12,13 +12,12 @@
 // alive and that says different things. To undo: `lost_to(other, theirs)`, `put_back(rows, events)`, `absorb(rows)`.
 // For small deltas: `collect_alive(events, dots)` finds what is alive of some events, `remove_lost(dots, other, f)`
 // removes those that `other` has not; where `finds_events()`, neither goes through all. For a delta of a few events:
-// `merge_delta(other, known)` joins it event by event; it declines, and changes nothing, unless all that both know is
+// `merge_delta(other, events)` joins it event by event; it declines, and changes nothing, unless all that both know is
 // alive where `other` points to.
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <utility>
@@ -30,6 +29,7 @@
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/delta_events.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -56,47 +56,6 @@ public:
 private:
     const void* f_ = nullptr;
     void (*call_)(const void*, const dot<Replica>&) = nullptr;
-};
-
-/// Those of the few events of a delta that a replica has seen already.
-template <replica_name Replica>
-class known_events {
-public:
-    /// Finds them. Returns: false if `theirs` has more than a few events.
-    [[nodiscard, gnu::flatten]] bool find(const causal_context<Replica>& mine,
-                                          const causal_context<Replica>& theirs) {
-        if (theirs.range_count() > most) return false;
-        std::uint64_t count = 0;
-        theirs.for_each_range([&](const dot_range<Replica>& r) {
-            if (count <= most) count += r.last - r.first + 1;
-            if (count > most) return;
-            for (dot<Replica> d{r.replica, r.first}; d.counter <= r.last; ++d.counter) {
-                if (mine.contains(d)) dots_.push_back(d);
-            }
-        });
-        return count <= most;
-    }
-
-    [[nodiscard]] auto begin() const noexcept { return dots_.begin(); }
-    [[nodiscard]] auto end() const noexcept { return dots_.end(); }
-    [[nodiscard]] bool contains(const dot<Replica>& d) const {
-        for (const dot<Replica>& known : dots_) {
-            if (known == d) return true;
-        }
-        return false;
-    }
-    template <class Store>
-    [[nodiscard]] bool are_alive_in(const Store& store) const {
-        for (const dot<Replica>& d : dots_) {
-            if (!store.is_alive(d)) return false;
-        }
-        return true;
-    }
-
-private:
-    static constexpr std::size_t most = 4;
-
-    coterie::detail::small_vector<dot<Replica>, most> dots_;
 };
 
 /// A store that may be large. A map shares it with the values that `find` returns.
@@ -245,13 +204,13 @@ public:
         absorb(std::move(news));
     }
 
-    bool merge_delta(const dot_values& other, const known_events<Replica>& known) {
-        if (!known.are_alive_in(*this)) return false;
-        for (const dot<Replica>& d : known) {
+    bool merge_delta(const dot_values& other, const delta_events<Replica>& events) {
+        if (!events.are_known_alive_in(*this)) return false;
+        events.for_each_known([&](const dot<Replica>& d) {
             if (!other.is_alive(d)) entries_.erase(d);
-        }
+        });
         for (const entry& e : other.entries_) {
-            if (!known.contains(e.at)) entries_.insert(entry(e));
+            if (!events.was_known(e.at)) entries_.insert(entry(e));
         }
         return true;
     }
@@ -446,19 +405,23 @@ public:
     /// Where a copy throws, nothing is added, and some of what `other` has removed may be gone.
     void merge(const Store& other, const context_type& theirs) {
         (void)store();  // The copy of a shared store may throw, and there is nothing to undo then.
-        // Adding the event first spares a second search of the context. A map needs `join`, which builds its index.
-        const bool has_added_event =
-            !looks_for_events && causality::detail::context_access::add_if_one_new(context, theirs);
+        if constexpr (looks_for_events) {
+            // The index also answers the questions that anti-entropy asks of each delta.
+            if (!store().finds_events() && is_small(other, theirs))
+                store().prepare_to_find_events();
+        }
+        delta_events<Replica> few;
         bool is_complete = false;
         const coterie::detail::scope_exit undo([&] {
-            if (!is_complete) undo_merge(theirs, has_added_event);
+            if (!is_complete) undo_merge(theirs, few);
         });
-        if (has_added_event)
-            store().merge_delta(other, known_events<Replica>());
-        else
-            join(other, theirs);
+        const bool has_added_events = few.add(context, theirs);
+        if (!has_added_events)
+            join(context, other, theirs);
+        else if (!store().merge_delta(other, few))
+            join(few.those_with(event_status::known), other, theirs);
         is_complete = true;
-        if (!has_added_event) context.merge(theirs);
+        if (!has_added_events) context.merge(theirs);
         prepare_to_share_context();
     }
 
@@ -482,7 +445,8 @@ public:
 
     friend bool operator<=(const causal_state& a, const causal_state& b) {
         if (!b.context.includes(a.context)) return false;
-        if (b.store().finds_events() && b.is_small(a)) return a.gone_from(b).empty();
+        if (b.store().finds_events() && b.is_small(a.store(), a.context))
+            return a.gone_from(b).empty();
         return a.store().keeps_all_of(b.store(), a.context);
     }
     friend bool operator==(const causal_state& a, const causal_state& b) {
@@ -499,33 +463,24 @@ private:
         const std::size_t size = theirs.range_count() + other.rows_up_to(any);
         return size < store().rows_up_to(times * size + times) / times;
     }
-    [[nodiscard]] bool is_small(const causal_state& other) const {
-        return is_small(other.store(), other.context);
-    }
 
     [[gnu::noinline]] void unshare() {
         own_ = std::move(shared_.edit());
         shared_ = {};
     }
 
-    void join(const Store& other, const context_type& theirs) {
-        if constexpr (looks_for_events) {
-            // The index also answers the questions that anti-entropy asks of each delta.
-            if (!store().finds_events() && is_small(other, theirs))
-                store().prepare_to_find_events();
-        }
-        known_events<Replica> known;
-        if (known.find(context, theirs) && store().merge_delta(other, known)) return;
+    /// Joins the stores. `mine` has to tell only which events of `theirs` were seen here.
+    void join(const context_type& mine, const Store& other, const context_type& theirs) {
         if constexpr (looks_for_events) {
             if (store().finds_events() && is_small(other, theirs)) {
                 const auto seen = alive_in(theirs);
-                Store news = other.since(context);
+                Store news = other.since(mine);
                 store().remove_lost(seen, other, {});
                 store().absorb(std::move(news));
                 return;
             }
         }
-        store().merge(context, other, theirs);
+        store().merge(mine, other, theirs);
     }
 
     /// What is alive here of some events.
@@ -553,8 +508,10 @@ private:
     }
 
     /// Removes what an incomplete merge has added.
-    [[gnu::noinline]] void undo_merge(const context_type& theirs, bool has_added_event) {
-        if (has_added_event) context = context.without(theirs);
+    [[gnu::noinline]] void undo_merge(const context_type& theirs,
+                                      const delta_events<Replica>& few) {
+        const context_type added = few.those_with(event_status::added);
+        if (!added.empty()) context = context.without(added);
         store().put_back({}, theirs.without(context));
     }
 

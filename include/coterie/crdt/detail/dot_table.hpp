@@ -28,6 +28,8 @@
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/delta_events.hpp>
+#include <coterie/crdt/detail/dot_block.hpp>
 #include <coterie/crdt/detail/dot_columns.hpp>
 #include <coterie/crdt/detail/dot_columns_wire.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
@@ -59,8 +61,8 @@ public:
         return std::min(rows(), most);
     }
 
-    [[nodiscard, gnu::flatten]] bool contains(const T& x) const {
-        return index_.is_built() ? index_.find(hash(x), has(x)).has_value() : columns_.contains(x);
+    [[nodiscard]] bool contains(const T& x) const {
+        return index_.is_built() ? is_in_index(x) : columns_.contains(x);
     }
 
     /// Calls `f(dot)` for each dot of a value.
@@ -166,19 +168,20 @@ public:
     void merge(const causal_context<Replica>& mine, const dot_table& other,
                const causal_context<Replica>& theirs) {
         columns_.remove_lost(other.columns_, theirs, [this](row r) { remove_from_index(r); });
-        const std::size_t added = columns_.add_since(mine, other.columns_);
-        if (added != 0) index_since(mine, added);
+        const std::size_t kept = rows();
+        const auto added = columns_.add_since(mine, other.columns_);
+        if (!added.empty()) index_added(added, rows() - kept);
         trim();
     }
 
     /// As in dot_store.hpp.
-    [[gnu::flatten]] bool merge_delta(const dot_table& other, const known_events<Replica>& known) {
-        if (!known.are_alive_in(*this)) return false;
-        for (const dot<Replica>& d : known) {
+    [[gnu::flatten]] bool merge_delta(const dot_table& other, const delta_events<Replica>& events) {
+        if (!events.are_known_alive_in(*this)) return false;
+        events.for_each_known([&](const dot<Replica>& d) {
             if (!other.is_alive(d)) erase(d);
-        }
+        });
         other.for_each([&](const dot<Replica>& d, const T& x) {
-            if (!known.contains(d)) insert(d, x);
+            if (!events.was_known(d)) insert(d, x);
         });
         return true;
     }
@@ -321,8 +324,8 @@ public:
     /// Walks the different values, in the order of for_each.
     class cursor;
     using iterator = coterie::detail::cursor_iterator<cursor>;
-    [[nodiscard]] iterator begin() const { return iterator(cursor(*this, columns_.begin())); }
-    [[nodiscard]] iterator end() const { return iterator(cursor(*this, columns_.end())); }
+    [[nodiscard]] iterator begin() const { return iterator(cursor(*this)); }
+    [[nodiscard]] iterator end() const { return iterator(); }
 
 private:
     using row = coterie::detail::row_index::row;
@@ -339,6 +342,7 @@ private:
     /// Up to this many rows need no index. Words are compared so quickly that more of them can be scanned.
     static constexpr std::size_t most_without_index =
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
+    static_assert(most_without_index < dot_block<T>::least_with_holes);
 
     /// The hash in the index, or zero without one.
     [[nodiscard]] std::uint64_t hash(const T& x) const {
@@ -350,6 +354,9 @@ private:
         return [&](row r) { return detail::is_same_key(x, columns_.value_of(r)); };
     }
 
+    [[nodiscard, gnu::flatten]] bool is_in_index(const T& x) const {
+        return index_.find(hash(x), has(x)).has_value();
+    }
     /// The first row of a value with this hash.
     [[nodiscard]] std::optional<row> first_row(const T& x, std::uint64_t code) const {
         return index_.is_built() ? index_.find(code, has(x)) : columns_.find_value(x);
@@ -414,15 +421,15 @@ private:
         duplicates_ -= 1;
     }
 
-    /// Brings the index up to date with the `count` rows that a context has not seen.
-    void index_since(const causal_context<Replica>& context, std::size_t count) {
+    /// Brings the index up to date with the `count` rows that a merge has added.
+    void index_added(const dot_columns<T, Replica>::selection& added, std::size_t count) {
         if (index_.has_room(count)) {
-            return add_to_index(*this, [&](auto&& f) { columns_.for_each_row_since(context, f); });
+            return add_to_index(*this, [&](auto&& f) { columns_.for_each_row_of(added, f); });
         }
         bool needs_index = index_.is_built() || rows() > most_without_index;
         if (!needs_index) {
-            columns_.for_each_row_since(
-                context, [&](row, const T& x) { needs_index |= columns_.count(x) > 1; });
+            columns_.for_each_row_of(
+                added, [&](row, const T& x) { needs_index |= columns_.count(x) > 1; });
         }
         if (needs_index) build_index();
     }
@@ -501,29 +508,35 @@ template <class T, replica_name Replica>
 class dot_table<T, Replica>::cursor {
 public:
     cursor() = default;
-    cursor(const dot_table& table, dot_columns<T, Replica>::cursor at) : table_(&table), at_(at) {
-        settle();
-    }
+    explicit cursor(const dot_table& table) : table_(&table) { take_next_run(); }
 
-    [[nodiscard]] const T& get() const { return at_.value(); }
+    [[nodiscard]] const T& get() const { return value_in(*at_); }
     void next() {
-        at_.next();
-        settle();
+        do {
+            if (++at_ == end_) take_next_run();
+        } while (table_->duplicates_ != 0 && at_ != nullptr && is_duplicate());
     }
     bool operator==(const cursor& other) const { return at_ == other.at_; }
 
 private:
-    /// Goes on to the next value that was not there before, or to the end.
-    void settle() {
-        while (table_->duplicates_ != 0 && !at_.is_at_end() &&
-               &table_->columns_.value_of(*table_->first_row(get(), table_->hash(get()))) !=
-                   &get()) {
-            at_.next();
+    [[nodiscard]] bool is_duplicate() const {
+        return &table_->columns_.value_of(*table_->first_row(get(), table_->hash(get()))) != &get();
+    }
+    void take_next_run() {
+        const auto& columns = table_->columns_;
+        for (; place_ < columns.order().size(); ++place_, at_ = nullptr) {
+            const auto& dots = columns.block_at(columns.order()[place_]).dots;
+            const auto run = dots.run_from(at_ == nullptr ? dots.values().begin() : at_);
+            at_ = run.data();
+            end_ = at_ + run.size();
+            if (!run.empty()) return;
         }
     }
 
     const dot_table* table_ = nullptr;
-    dot_columns<T, Replica>::cursor at_;
+    std::size_t place_ = 0;         // in the order of the blocks
+    const held<T>* at_ = nullptr;   // null before a block, and at the end
+    const held<T>* end_ = nullptr;  // of the run
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

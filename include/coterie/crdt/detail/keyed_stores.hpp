@@ -15,6 +15,7 @@
 
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/delta_events.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
@@ -59,31 +60,22 @@ class dot_index {
 public:
     dot_index() = default;
     dot_index(const dot_index&) noexcept {}
-    dot_index(dot_index&& other) noexcept
-        : events_(std::move(other.events_)), is_built_(std::exchange(other.is_built_, false)) {}
+    dot_index(dot_index&&) noexcept = default;
     dot_index& operator=(const dot_index& other) noexcept {
         if (this != &other) forget();
         return *this;
     }
-    dot_index& operator=(dot_index&& other) noexcept {
-        events_ = std::move(other.events_);
-        is_built_ = std::exchange(other.is_built_, false);
-        return *this;
-    }
+    dot_index& operator=(dot_index&&) noexcept = default;
     ~dot_index() = default;
 
-    [[nodiscard]] bool is_built() const noexcept { return is_built_; }
-    void forget() noexcept {
-        if (!is_built_) return;
-        events_.clear();
-        is_built_ = false;
-    }
+    /// An index without dots counts as not built, since it costs nothing to build again.
+    [[nodiscard]] bool is_built() const noexcept { return !events_.empty(); }
+    void forget() noexcept { events_.clear(); }
 
     void build(std::vector<dot_under_key<Replica>> all) {
         sort_by_key(all, nullptr);
         events_.clear();
         for (auto& x : all) events_.append(std::move(x));
-        is_built_ = true;
     }
 
     /// The entry that a dot is under, or null.
@@ -127,7 +119,6 @@ private:
     };
 
     sorted_rows<dot_under_key<Replica>, dot_of> events_;
-    bool is_built_ = false;
 };
 
 /// A store for each key. A regular type; keys with an empty store are not there.
@@ -171,10 +162,8 @@ public:
     [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
         if (entries_.size() >= most) return most;  // No store is empty.
         std::size_t rows = 0;
-        entries_.for_each_while([&](const row& e) {
-            rows += read(*e).rows_up_to(most - rows);
-            return rows < most;
-        });
+        for (auto e = entries_.begin(); e != entries_.end() && rows < most; ++e)
+            rows += read(**e).rows_up_to(most - rows);
         return rows;
     }
 
@@ -226,10 +215,8 @@ public:
     /// The place of a key whose store is about to change. At its end, also by an exception, it is settled.
     class new_place {
     public:
-        new_place(keyed_stores& stores, const Key& key)
-            : stores_(&stores), at_(stores.place_for(key)) {}
         /// `found` is what find_entry has returned for the key.
-        new_place(keyed_stores& stores, const Key& key, place found)
+        new_place(keyed_stores& stores, const Key& key, place found = nullptr)
             : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
         new_place(const new_place&) = delete;
         new_place& operator=(const new_place&) = delete;
@@ -339,14 +326,14 @@ public:
     }
 
     /// As in dot_store.hpp. It declines a delta that has not exactly one key.
-    bool merge_delta(const keyed_stores& other, const known_events<Replica>& known) {
+    bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
         if (other.entries_.size() != 1) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
         typename dot_index<Replica>::change change(index_);
-        const bool is_merged = own.store().merge_delta(read(theirs), known);
+        const bool is_merged = own.store().merge_delta(read(theirs), events);
         if (is_merged && index_.is_built()) {
-            for (const dot<Replica>& d : known) index_.erase(d);
+            events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
             read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
         }
         change.is_complete = true;

@@ -26,10 +26,10 @@ template <replica_name Replica>
 class seen_of {
 public:
     seen_of(const causal_context<Replica>& context, const Replica& r)
-        : seen_of(context, r, context_access::seen(context).at(r)) {}
+        : seen_of(context, r, context_access::read(context).seen.at(r)) {}
     /// For a caller who has found the replica's counter in the version vector.
     seen_of(const causal_context<Replica>& context, const Replica& r, std::uint64_t contiguous)
-        : contiguous_(contiguous), replica_(r), cloud_(context_access::cloud(context)) {}
+        : contiguous_(contiguous), replica_(r), cloud_(context_access::read(context).cloud) {}
 
     /// The slots of block `number` that were seen. Complexity: logarithmic in the ranges beyond the contiguous
     /// ones, and linear in those that are in the block.
@@ -54,10 +54,6 @@ public:
         return cloud_.empty() ? rest : rest & ~block(number);
     }
 
-    [[nodiscard]] bool is_nothing() const noexcept {
-        return contiguous_ == 0 && !cloud_.from(replica_, 0).is_of(replica_);
-    }
-
     /// Whether all counters from `first` to `last` were seen.
     [[nodiscard]] bool includes(std::uint64_t first, std::uint64_t last) const noexcept {
         if (last <= contiguous_) return true;
@@ -78,7 +74,7 @@ private:
 template <replica_name Replica>
 struct replica_walk {
     const causal_context<Replica>& context;
-    const causality::version_vector<Replica>& seen = context_access::seen(context);
+    const causality::version_vector<Replica>& seen = context_access::read(context).seen;
     std::size_t at = 0;
 
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] seen_of<Replica> seek(const Replica& r) {

@@ -202,16 +202,6 @@ public:
         }
     }
 
-    /// Calls `f(row)` for the rows in order, while it returns true.
-    template <class F>
-    void for_each_while(F&& f) const {
-        for (std::size_t i = 0; i < chunks(); ++i) {
-            for (const Row& x : chunk_at(i)) {
-                if (!f(x)) return;
-            }
-        }
-    }
-
     /// Calls `f(row, other row)` for all rows, in order, with what `other` has for the key, or null.
     /// Complexity: a search for each row, or linear in both.
     template <class F>
@@ -348,6 +338,7 @@ private:
     template <class Same>
     void join_all(sorted_rows&& more, Same& same) {
         sorted_rows both;
+        both.reserve(size() + more.size());
         std::size_t i = 0;
         Row* own = chunk_at(0).data();
         Row* last = own + first_.size();
@@ -385,7 +376,7 @@ public:
     }
 
     [[nodiscard]] const Row& get() const { return *at_; }
-    void next() {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void next() {
         if (++at_ != end_) return;
         at_ = nullptr;
         if (!rows_->more_.has_value()) return;
