@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
+#include <coterie/causality/causal_context.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/or_map.hpp>
@@ -285,8 +286,10 @@ TEST_CASE("a value and its map share their context, and change it independently"
     for (std::uint64_t r = 1; r <= 20; ++r) add(r);
     auto merged = decltype(x)();
     merged.merge(x);
+    using coterie::causality::detail::context_access;
     for (const auto& map : {x, merged, decode<decltype(x)>(encode(x)).value()})
-        CHECK(&map.find("k")->context().contiguous() == &map.context().contiguous());
+        CHECK(&context_access::read(map.find("k")->context()) ==
+              &context_access::read(map.context()));
 
     const set first = x.find("k").value();
     set second = x.find("k").value();

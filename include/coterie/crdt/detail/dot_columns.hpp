@@ -268,13 +268,13 @@ public:
     /// Calls `f(row, value)` for some rows.
     template <class F>
     void for_each_row_of(const selection& some, F&& f) const {
-        for (const auto& [ordinal, slots] : some) {
+        for (const auto& [ordinal, chosen] : some) {
             const dot_block<T>& dots = blocks_[ordinal].dots;
             const row first = row_at(ordinal, 0);
-            if (slots == dots.alive()) {
+            if (chosen == dots.alive()) {
                 dots.for_each([&](std::size_t slot, const T& x) { f(first + slot, x); });
             } else {
-                slots.for_each([&](std::size_t slot) { f(first + slot, dots.at(slot)); });
+                chosen.for_each([&](std::size_t slot) { f(first + slot, dots.at(slot)); });
             }
         }
     }
