@@ -227,14 +227,15 @@ private:
     }
 
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
-    claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    // These two stay out of line, so that a replay needs no call.
+    [[gnu::noinline]] claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    [[gnu::noinline]] outcome forget(const stored_call<Key, Result>& call);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
     void skip_unknown_tokens();
     outcome put(const Key& key, call_record<Result> record);
     outcome erase(const Key& key);
     outcome forget_expired();
     outcome make_room(std::size_t capacity);
-    outcome forget(const stored_call<Key, Result>& call);
 
     idempotency_options options_;
     Store store_;
@@ -276,11 +277,11 @@ auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t 
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::answer(const Key& key,
-                                                   const call_record<Result>& record,
-                                                   std::uint64_t fingerprint) -> claim {
-    const bool is_leased =
-        ledger_.latest < record.until && !time_.has_outlasted(record.since, ledger_.latest);
+inline auto idempotency_table<Key, Result, Store>::answer(const Key& key,
+                                                          const call_record<Result>& record,
+                                                          std::uint64_t fingerprint) -> claim {
+    const bool is_leased = !record.is_over() && ledger_.latest < record.until &&
+                           !time_.has_outlasted(record.since, ledger_.latest);
     const claim_verdict verdict = detail::verdict_of(record, fingerprint, is_leased);
     switch (verdict) {
         case claim_verdict::run: return take(key, fingerprint, record.since);
@@ -360,7 +361,7 @@ auto idempotency_table<Key, Result, Store>::erase(const Key& key) -> outcome {
 
 /// Forgets what was over long ago.
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
+inline auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
     for (auto oldest = store_.front(true);
          oldest.key != nullptr && oldest.record->until <= ledger_.latest;
          oldest = store_.front(true)) {
@@ -371,7 +372,7 @@ auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
 
 /// Forgets runs whose lease is over, and the oldest of what is over, until there are so many calls or all are running.
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
+inline auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
     while (store_.size() > capacity) {
         auto oldest = store_.front(false);
         if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
