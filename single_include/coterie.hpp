@@ -27628,14 +27628,15 @@ private:
     }
 
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
-    claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+
+    [[gnu::noinline]] claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    [[gnu::noinline]] outcome forget(const stored_call<Key, Result>& call);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
     void skip_unknown_tokens();
     outcome put(const Key& key, call_record<Result> record);
     outcome erase(const Key& key);
     outcome forget_expired();
     outcome make_room(std::size_t capacity);
-    outcome forget(const stored_call<Key, Result>& call);
 
     idempotency_options options_;
     Store store_;
@@ -27673,11 +27674,11 @@ auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t 
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::answer(const Key& key,
-                                                   const call_record<Result>& record,
-                                                   std::uint64_t fingerprint) -> claim {
-    const bool is_leased =
-        ledger_.latest < record.until && !time_.has_outlasted(record.since, ledger_.latest);
+inline auto idempotency_table<Key, Result, Store>::answer(const Key& key,
+                                                          const call_record<Result>& record,
+                                                          std::uint64_t fingerprint) -> claim {
+    const bool is_leased = !record.is_over() && ledger_.latest < record.until &&
+                           !time_.has_outlasted(record.since, ledger_.latest);
     const claim_verdict verdict = detail::verdict_of(record, fingerprint, is_leased);
     switch (verdict) {
         case claim_verdict::run: return take(key, fingerprint, record.since);
@@ -27754,7 +27755,7 @@ auto idempotency_table<Key, Result, Store>::erase(const Key& key) -> outcome {
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
+inline auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
     for (auto oldest = store_.front(true);
          oldest.key != nullptr && oldest.record->until <= ledger_.latest;
          oldest = store_.front(true)) {
@@ -27764,7 +27765,7 @@ auto idempotency_table<Key, Result, Store>::forget_expired() -> outcome {
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
-auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
+inline auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacity) -> outcome {
     while (store_.size() > capacity) {
         auto oldest = store_.front(false);
         if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
@@ -67104,6 +67105,7 @@ void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, outpu
 
 template <class Key, replicated_value Value, class Mistakes>
 causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
+
     return clock_->before(std::chrono::ceil<std::chrono::milliseconds>(options_.grace), now);
 }
 

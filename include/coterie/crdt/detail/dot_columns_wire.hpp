@@ -13,7 +13,6 @@
 
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/block_mask.hpp>
-#include <coterie/crdt/detail/dot_block.hpp>
 #include <coterie/crdt/detail/dot_columns.hpp>
 #include <coterie/crdt/detail/run_codec.hpp>
 #include <coterie/crdt/detail/seen_of.hpp>

@@ -64,6 +64,7 @@ void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, outpu
 /// Deletions before this time are forgotten.
 template <class Key, replicated_value Value, class Mistakes>
 causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::forgotten_before(steady_time now) {
+    // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has ceil
     return clock_->before(std::chrono::ceil<std::chrono::milliseconds>(options_.grace), now);
 }
 
