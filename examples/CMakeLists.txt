@@ -96,6 +96,17 @@ foreach(program IN LISTS programs)
     add_dependencies(examples example_${program})
 endforeach()
 
+# kv frees the strings of many commands at once, which overflows the thread cache of glibc's allocator. A sanitizer brings
+# an allocator of its own.
+option(COTERIE_KV_JEMALLOC "On Linux, link kv with jemalloc if that is installed" ON)
+if(COTERIE_KV_JEMALLOC AND TARGET example_kv AND CMAKE_SYSTEM_NAME STREQUAL Linux AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    find_library(COTERIE_JEMALLOC_LIBRARY jemalloc)
+    mark_as_advanced(COTERIE_JEMALLOC_LIBRARY)
+    if(COTERIE_JEMALLOC_LIBRARY)
+        target_link_libraries(example_kv PRIVATE ${COTERIE_JEMALLOC_LIBRARY})
+    endif()
+endif()
+
 # These are for copying, so they are not installed. Most need the headers alone.
 set(http_counter_needs coterie::asio coterie::etcd)  # The second brings cpp-httplib.
 set(replicator_needs coterie::asio)

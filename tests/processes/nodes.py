@@ -18,7 +18,7 @@ PROGRAMS = pathlib.Path(os.environ.get("COTERIE_PROGRAMS", BUILT))
 PATIENCE = 60
 
 # Memory that was freed is overwritten, so that its use is noticed without a sanitizer as well.
-ENVIRONMENT = {**os.environ, "MALLOC_PERTURB_": "165",
+ENVIRONMENT = {**os.environ, "MALLOC_PERTURB_": "165", "MALLOC_CONF": "junk:true",
                "ASAN_OPTIONS": "quarantine_size_mb=8:" + os.environ.get("ASAN_OPTIONS", "")}
 
 
