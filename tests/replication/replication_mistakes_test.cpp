@@ -38,6 +38,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/quorum/consistency_level.hpp>
+#include <coterie/replication/detail/leaderless/store_mark.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/logged_store.hpp>
 #include <coterie/replication/replicated_map.hpp>
@@ -627,10 +628,13 @@ private:
     }
     /// A disk is lost when all others have what they should have.
     void lose_disk() {
-        for (std::size_t n = 0; n < setup_.nodes; ++n)
-            if (find(n) == nullptr || machines_[n].kept->mark() != views_.back().settled() ||
+        for (std::size_t n = 0; n < setup_.nodes; ++n) {
+            const replication::detail::view_marks marks(
+                secret, world_.at(static_cast<trace::node_id>(n)).name(), views_.back());
+            if (find(n) == nullptr || !marks.is_complete(machines_[n].kept->mark()) ||
                 !machines_[n].kept->sync().has_value())
                 return;
+        }
         const auto n = static_cast<trace::node_id>(uniform_below(trouble_, setup_.nodes));
         world_.crash(n);
         world_.at(n).disk().wipe();
