@@ -3580,7 +3580,7 @@ public:
         else
             return {at_.get()};
     }
-    cursor_iterator& operator++() {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] cursor_iterator& operator++() {
         at_.next();
         return *this;
     }
@@ -10707,6 +10707,9 @@ public:
         for_each_known([&](const event& d) { are_alive = are_alive && store.is_alive(d); });
         return are_alive;
     }
+    [[nodiscard]] bool was_last_known() const {
+        return !events_.empty() && events_.back().found == event_status::known;
+    }
     [[nodiscard]] context those_with(event_status wanted) const {
         context some;
         for (const auto& [d, found] : events_)
@@ -13591,6 +13594,8 @@ public:
 
     bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
         if (other.entries_.size() != 1) return false;
+
+        if (index_.is_built() && events.was_last_known()) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
         typename dot_index<Replica>::change change(index_);
@@ -13861,7 +13866,8 @@ private:
             const auto* const under = static_cast<const entry*>(r->under);
             dots.clear();
             for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
-            f(**entries_.find(key_in(*under)), std::span<const dot<Replica>>(dots));
+
+            f(const_cast<entry&>(*under), std::span<const dot<Replica>>(dots));
         }
     }
 

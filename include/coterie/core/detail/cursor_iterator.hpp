@@ -45,7 +45,7 @@ public:
         else
             return {at_.get()};
     }
-    cursor_iterator& operator++() {
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] cursor_iterator& operator++() {
         at_.next();
         return *this;
     }

@@ -61,6 +61,9 @@ public:
         for_each_known([&](const event& d) { are_alive = are_alive && store.is_alive(d); });
         return are_alive;
     }
+    [[nodiscard]] bool was_last_known() const {
+        return !events_.empty() && events_.back().found == event_status::known;
+    }
     [[nodiscard]] context those_with(event_status wanted) const {
         context some;
         for (const auto& [d, found] : events_)

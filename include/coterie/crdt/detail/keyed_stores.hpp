@@ -328,6 +328,8 @@ public:
     /// As in dot_store.hpp. It declines a delta that has not exactly one key.
     bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
         if (other.entries_.size() != 1) return false;
+        // A later delta has usually replaced such an event, so the search for its key would be in vain.
+        if (index_.is_built() && events.was_last_known()) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
         typename dot_index<Replica>::change change(index_);
@@ -611,7 +613,8 @@ private:
             const auto* const under = static_cast<const entry*>(r->under);
             dots.clear();
             for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
-            f(**entries_.find(key_in(*under)), std::span<const dot<Replica>>(dots));
+            // The index has const pointers only because a const store can build one too.
+            f(const_cast<entry&>(*under), std::span<const dot<Replica>>(dots));
         }
     }
 
