@@ -9,7 +9,6 @@
 #include <coterie/consensus/backup.hpp>
 #include <coterie/consensus/backup_file.hpp>
 #include <coterie/consensus/configuration.hpp>
-#include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/consensus/verify.hpp>

@@ -3,6 +3,7 @@
 // Backups of a cluster that takes writes, the clusters that they found, and backups that must be refused.
 
 #include <coterie/consensus/backup.hpp>
+#include <coterie/consensus/raft_options.hpp>
 
 #include <algorithm>
 #include <chrono>

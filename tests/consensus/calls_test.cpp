@@ -13,6 +13,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/raft.hpp>
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/consensus/simulated_state.hpp>
 #include <coterie/consensus/state_store.hpp>

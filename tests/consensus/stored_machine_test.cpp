@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,7 +14,6 @@
 
 #include <coterie/consensus/simulated_state.hpp>
 #include <coterie/core/host.hpp>
-#include <coterie/sim/latency.hpp>
 #include <coterie/sim/links.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/trace/node_id.hpp>

@@ -3,7 +3,6 @@
 // Each awkward type as the value and the timestamp of each register.
 
 #include <cstdint>
-#include <vector>
 
 #include <coterie/causality/dotted_version_vector_set.hpp>
 #include <coterie/causality/replica_id.hpp>

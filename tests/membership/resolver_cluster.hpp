@@ -18,7 +18,13 @@
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/membership/member_list.hpp>
+#include <coterie/membership/member_state.hpp>
+#include <coterie/membership/resolver_event.hpp>
+#include <coterie/membership/resolver_options.hpp>
+#include <coterie/membership/roster.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
+#include <coterie/membership/swim_options.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>

@@ -15,9 +15,11 @@
 #include <coterie/membership/detail/resolver_message.hpp>
 #include <coterie/membership/member_state.hpp>
 #include <coterie/membership/resolver_event.hpp>
+#include <coterie/membership/resolver_options.hpp>
 #include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_event.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/world.hpp>

@@ -14,6 +14,7 @@
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>

@@ -21,6 +21,8 @@
 #include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/placement/hash_ring.hpp>
+#include <coterie/replication/basic_coordinator.hpp>
+#include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/logged_store.hpp>

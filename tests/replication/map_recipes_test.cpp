@@ -9,6 +9,8 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/replication/basic_coordinator.hpp>
+#include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>

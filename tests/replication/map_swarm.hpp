@@ -21,8 +21,10 @@
 #include <variant>
 #include <vector>
 
+#include <coterie/check/history.hpp>
 #include <coterie/check/key_value_model.hpp>
 #include <coterie/check/linearizable.hpp>
+#include <coterie/check/verdict.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>

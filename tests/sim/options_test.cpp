@@ -12,6 +12,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/explore.hpp>
+#include <coterie/sim/fault.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/nemesis.hpp>

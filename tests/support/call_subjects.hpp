@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/replicated_server.hpp>

@@ -9,7 +9,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
-#include <coterie/replication/value.hpp>
+#include <coterie/replication/store_operation.hpp>
 
 #include "support/catch.hpp"
 #include "support/fragile.hpp"
