@@ -3563,23 +3563,16 @@ public:
         std::conditional_t<std::is_reference_v<reference>, std::forward_iterator_tag,
                            std::input_iterator_tag>;
 
-    struct kept_element {
+    struct pointer {
         reference element;
         auto operator->() const noexcept { return &element; }
     };
-    using pointer =
-        std::conditional_t<std::is_reference_v<reference>, const value_type*, kept_element>;
 
     cursor_iterator() = default;
     explicit cursor_iterator(const Cursor& at) : at_(at) {}
 
     reference operator*() const { return at_.get(); }
-    pointer operator->() const {
-        if constexpr (std::is_reference_v<reference>)
-            return &at_.get();
-        else
-            return {at_.get()};
-    }
+    pointer operator->() const { return {at_.get()}; }
     [[COTERIE_DETAIL_ALWAYS_INLINE]] cursor_iterator& operator++() {
         at_.next();
         return *this;
@@ -3593,6 +3586,23 @@ public:
 
 private:
     Cursor at_{};
+};
+
+template <class Cursor>
+struct element_iterator : cursor_iterator<Cursor> {
+    using cursor_iterator<Cursor>::cursor_iterator;
+    using pointer = const typename cursor_iterator<Cursor>::value_type*;
+
+    pointer operator->() const { return &**this; }
+    element_iterator& operator++() {
+        cursor_iterator<Cursor>::operator++();
+        return *this;
+    }
+    element_iterator operator++(int) {
+        element_iterator before = *this;
+        ++*this;
+        return before;
+    }
 };
 
 }
@@ -7679,18 +7689,19 @@ inline void anti_entropy_status::append_to(std::string& out) const {
 
 }
 
-// <coterie/core/detail/counted_scope.hpp>
+// <coterie/core/detail/scope_exit.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
-class counted_scope {
+template <class F>
+class scope_exit {
 public:
-    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
-    counted_scope(const counted_scope&) = delete;
-    counted_scope& operator=(const counted_scope&) = delete;
-    ~counted_scope() { --*count_; }
+    explicit scope_exit(F f) noexcept : f_(f) {}
+    scope_exit(const scope_exit&) = delete;
+    scope_exit& operator=(const scope_exit&) = delete;
+    ~scope_exit() { f_(); }
 
 private:
-    int* count_;
+    F f_;
 };
 
 }
@@ -8256,7 +8267,8 @@ public:
     expected<void, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         make_room();
-        const coterie::detail::counted_scope updating(updates_);
+        ++updates_;
+        const coterie::detail::scope_exit updated([this] { --updates_; });
         detail::transaction<State> work(state_);
         auto delta = detail::apply_change(work, state_, f);
         if (!delta.has_value()) return unexpected(delta.error());
@@ -8641,23 +8653,6 @@ void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, cons
 
     if (from.received < up_to) from.received = up_to;
 }
-
-}
-
-// <coterie/core/detail/scope_exit.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class F>
-class scope_exit {
-public:
-    explicit scope_exit(F f) noexcept : f_(f) {}
-    scope_exit(const scope_exit&) = delete;
-    scope_exit& operator=(const scope_exit&) = delete;
-    ~scope_exit() { f_(); }
-
-private:
-    F f_;
-};
 
 }
 
@@ -12221,7 +12216,7 @@ class layered_set {
 public:
     using layer = sorted_rows<held<T>>;
     class cursor;
-    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    using const_iterator = coterie::detail::element_iterator<cursor>;
 
     [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
     [[nodiscard]] bool contains(const T& x) const {
@@ -15718,7 +15713,7 @@ public:
     }
 
     class cursor;
-    using iterator = coterie::detail::cursor_iterator<cursor>;
+    using iterator = coterie::detail::element_iterator<cursor>;
     [[nodiscard]] iterator begin() const { return iterator(cursor(*this)); }
     [[nodiscard]] iterator end() const { return iterator(); }
 
@@ -49992,6 +49987,22 @@ private:
     std::optional<std::string> stop_reason_;
     std::string failure_;
     bool is_halted_ = false;
+};
+
+}
+
+// <coterie/core/detail/counted_scope.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+class counted_scope {
+public:
+    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
+    counted_scope(const counted_scope&) = delete;
+    counted_scope& operator=(const counted_scope&) = delete;
+    ~counted_scope() { --*count_; }
+
+private:
+    int* count_;
 };
 
 }

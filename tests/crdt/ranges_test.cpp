@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
+#include <concepts>
 #include <cstdint>
 #include <map>
 #include <ranges>
@@ -109,3 +110,6 @@ TEST_CASE("a loop skips what was removed from an lww_map, an rw_set and a two_ph
     CHECK(rw.begin() == rw.end());
     CHECK(two_phase.begin() == two_phase.end());
 }
+
+static_assert(std::same_as<coterie::crdt::or_set<int>::iterator::pointer, const int*>);
+static_assert(std::same_as<coterie::crdt::g_set<int>::iterator::pointer, const int*>);

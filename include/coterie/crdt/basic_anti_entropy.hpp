@@ -15,8 +15,8 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
@@ -96,7 +96,8 @@ public:
     expected<void, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         make_room();
-        const coterie::detail::counted_scope updating(updates_);
+        ++updates_;
+        const coterie::detail::scope_exit updated([this] { --updates_; });
         detail::transaction<State> work(state_);
         auto delta = detail::apply_change(work, state_, f);
         if (!delta.has_value()) return unexpected(delta.error());

@@ -28,23 +28,16 @@ public:
     // NOLINTEND(misc-include-cleaner)
 
     /// Keeps a temporary element alive for `->`.
-    struct kept_element {
+    struct pointer {
         reference element;
         auto operator->() const noexcept { return &element; }
     };
-    using pointer =
-        std::conditional_t<std::is_reference_v<reference>, const value_type*, kept_element>;
 
     cursor_iterator() = default;
     explicit cursor_iterator(const Cursor& at) : at_(at) {}
 
     reference operator*() const { return at_.get(); }
-    pointer operator->() const {
-        if constexpr (std::is_reference_v<reference>)
-            return &at_.get();
-        else
-            return {at_.get()};
-    }
+    pointer operator->() const { return {at_.get()}; }
     [[COTERIE_DETAIL_ALWAYS_INLINE]] cursor_iterator& operator++() {
         at_.next();
         return *this;
@@ -58,6 +51,24 @@ public:
 
 private:
     Cursor at_{};
+};
+
+/// The same for elements that a container stores. Its `pointer` is a plain one.
+template <class Cursor>
+struct element_iterator : cursor_iterator<Cursor> {
+    using cursor_iterator<Cursor>::cursor_iterator;
+    using pointer = const typename cursor_iterator<Cursor>::value_type*;
+
+    pointer operator->() const { return &**this; }
+    element_iterator& operator++() {
+        cursor_iterator<Cursor>::operator++();
+        return *this;
+    }
+    element_iterator operator++(int) {
+        element_iterator before = *this;
+        ++*this;
+        return before;
+    }
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

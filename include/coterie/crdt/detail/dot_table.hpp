@@ -323,7 +323,7 @@ public:
 
     /// Walks the different values, in the order of for_each.
     class cursor;
-    using iterator = coterie::detail::cursor_iterator<cursor>;
+    using iterator = coterie::detail::element_iterator<cursor>;
     [[nodiscard]] iterator begin() const { return iterator(cursor(*this)); }
     [[nodiscard]] iterator end() const { return iterator(); }
 

@@ -19,7 +19,7 @@ class layered_set {
 public:
     using layer = sorted_rows<held<T>>;
     class cursor;
-    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    using const_iterator = coterie::detail::element_iterator<cursor>;
 
     [[nodiscard]] std::size_t size() const noexcept { return base_.size() + recent_.size(); }
     [[nodiscard]] bool contains(const T& x) const {
