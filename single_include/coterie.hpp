@@ -21150,6 +21150,7 @@ constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> re
 #include <charconv>
 
 // <coterie/quorum/detail/read_decimal.hpp>
+#ifndef __cpp_lib_to_chars
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
 inline std::from_chars_result read_decimal(const char* first, const char* last, double& value) {
@@ -21199,6 +21200,7 @@ inline std::from_chars_result read_decimal(const char* first, const char* last, 
 }
 
 }
+#endif
 
 // <coterie/quorum/measured.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {

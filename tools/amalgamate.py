@@ -26,8 +26,9 @@ TOKEN = re.compile(
       | (?!R")(?!(?:u8|[uUL])R")[A-Za-z_]\w*""", re.VERBOSE | re.DOTALL)
 INCLUDE = re.compile(r"#include <(.+)>$")
 # Only separate compilation, or a standard library that needs no stand-in, leaves these includes out.
-# The single header has them always.
+# The single header has them always, but the code of a stand-in keeps its condition.
 OPTIONAL_INCLUDE = re.compile(r"#(?:if COTERIE_DETAIL_DEFINITIONS|ifndef __cpp_lib_\w+)\n((?:#include .*\n)+)#endif\n")
+STAND_IN = re.compile(r"(#ifndef __cpp_lib_\w+)\n#include <coterie/(.+)>\n#endif\n")
 CONDITION = re.compile(r"#\s*(if|endif)")
 
 ABOUT = """\
@@ -89,6 +90,7 @@ class Writer:
         self.wanted = wanted_by()
         self.written = set()   # headers of the project
         self.included = {}     # for each other header, for which rooms it was included
+        self.stand_ins = {}    # for each of them, the condition under which it is needed
         self.open_for = frozenset()
 
     def switch(self, needed_by):
@@ -119,7 +121,11 @@ class Writer:
             return
         self.written.add(header)
         needed_by, lines, depth = self.wanted[header], [], 0
-        text = OPTIONAL_INCLUDE.sub(r"\1", (headers.LIBRARY / header).read_text())
+        text = (headers.LIBRARY / header).read_text()
+        self.stand_ins.update((name, condition) for condition, name in STAND_IN.findall(text))
+        if header in self.stand_ins:
+            text = text.replace("\nnamespace ", f"\n{self.stand_ins[header]}\nnamespace ", 1) + "#endif\n"
+        text = OPTIONAL_INCLUDE.sub(r"\1", text)
         for line in without_comments(text).splitlines():
             condition, include = CONDITION.match(line), INCLUDE.match(line)
             if condition:
