@@ -13352,8 +13352,10 @@ public:
 
     void build(std::vector<dot_under_key<Replica>> all) {
         sort_by_key(all, nullptr);
-        events_.clear();
-        for (auto& x : all) events_.append(std::move(x));
+
+        decltype(events_) whole;
+        for (auto& x : all) whole.append(std::move(x));
+        events_ = std::move(whole);
     }
 
     [[nodiscard]] const void* find(const dot<Replica>& d) const {
@@ -14955,7 +14957,8 @@ public:
                 dot_block<T>& dots = blocks_[*own].dots;
                 rows_ -= dots.size();
                 const coterie::detail::scope_exit count([&] { rows_ += dots.size(); });
-                dots.add(added.emplace_back(*own, unseen & ~dots.alive()).second, from.dots);
+                added.emplace_back(*own, unseen & ~dots.alive());
+                dots.add(added.back().second, from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
             }
@@ -14968,7 +14971,8 @@ public:
         block_array used;
         used.reserve(order_.size());
         for (std::uint32_t& ordinal : order_) {
-            used.emplace_back(std::move(blocks_[ordinal])).dots.close_holes();
+            used.push_back(std::move(blocks_[ordinal]));
+            used.back().dots.close_holes();
             ordinal = static_cast<std::uint32_t>(used.size() - 1);
         }
         blocks_ = std::move(used);
@@ -15207,7 +15211,8 @@ private:
         for (block& b : fresh) {
             while (own != order_.end() && is_before(blocks_[*own], b.replica, b.number))
                 order.push_back(*own++);
-            note(order.emplace_back(acquire(std::move(b))));
+            order.push_back(acquire(std::move(b)));
+            note(order.back());
         }
         while (own != order_.end()) order.push_back(*own++);
         order_ = std::move(order);

@@ -74,8 +74,10 @@ public:
 
     void build(std::vector<dot_under_key<Replica>> all) {
         sort_by_key(all, nullptr);
-        events_.clear();
-        for (auto& x : all) events_.append(std::move(x));
+        // The move of a replica's name may throw, and a part of an index would count as built.
+        decltype(events_) whole;
+        for (auto& x : all) whole.append(std::move(x));
+        events_ = std::move(whole);
     }
 
     /// The entry that a dot is under, or null.
@@ -325,7 +327,7 @@ public:
         entries_.join(std::move(news));
     }
 
-    /// As in dot_store.hpp. It declines a delta that has not exactly one key.
+    /// As in dot_store.hpp. It declines a delta that has not exactly one key, and may decline one that comes late.
     bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
         if (other.entries_.size() != 1) return false;
         // A later delta has usually replaced such an event, so the search for its key would be in vain.
