@@ -13,6 +13,8 @@ import subprocess
 import sys
 import time
 
+from ports import reserve_port
+
 FILE = pathlib.Path(__file__).resolve().parents[1] / "tests/data/redis_replies.jsonl"
 LAST = b"the last one"
 
@@ -78,9 +80,7 @@ def main():
             if was != now:
                 print(f"{json.dumps(was)}\n  but: {json.dumps(now['reply'])} {'closed' if 'closes' in now else ''}")
         return
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
+    port = reserve_port()
     server = subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
                                "--appendonly", "no"], stdout=subprocess.DEVNULL)
     try:

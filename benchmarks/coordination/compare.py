@@ -20,13 +20,13 @@ import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "kv"))
-from compare import free_ports, start_etcd  # noqa: E402
+from compare import reserve_port, start_etcd  # noqa: E402
 
 CALLS = {"read": "read a key", "commit": "change a key", "lock": "take a free lock and give it back"}
 
 
 def start_zookeeper(folder):
-    port, = free_ports(1)
+    port = reserve_port()
     (folder / "zoo.cfg").write_text(
         f"tickTime=500\ndataDir={folder}\nclientPort={port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n")
     (folder / "logback.xml").write_text("<configuration/>")

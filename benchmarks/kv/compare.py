@@ -28,21 +28,14 @@ import tempfile
 import time
 import urllib.request
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
+from tools.ports import reserve_port, reserve_ports  # noqa: E402
+
 NAMES = "abc"
 MEMORY = pathlib.Path("/dev/shm")  # a folder whose syncs cost nothing
 # The loads beside etcd, by the number of nodes: connections, and requests in flight on each. Programs that use etcd's client
 # usually share one connection to a node, which costs etcd much less than a connection for each request in flight.
 SHAPES = {1: ((48, 1), (1, 48)), 3: ((48, 1), (3, 16), (480, 1))}
-
-
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for s in sockets:
-        s.bind(("127.0.0.1", 0))
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
 
 
 class Servers:
@@ -110,7 +103,7 @@ def put_to_etcd(port):
 
 
 def start_redis(folder, sync):
-    port, = free_ports(1)
+    port = reserve_port()
     command = ["redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", folder, "--save", "",
                "--appendonly", "yes", "--appendfsync", sync]
     return Servers(f"redis-server, appendfsync {sync}", [list(map(str, command))], folder, [port])
@@ -118,8 +111,8 @@ def start_redis(folder, sync):
 
 def start_kv(program, folder, engine, count, *options):
     names = NAMES[:count]
-    nodes = ",".join(f"{name}=127.0.0.1:{port}" for name, port in zip(names, free_ports(count)))
-    clients = free_ports(count)
+    nodes = ",".join(f"{name}=127.0.0.1:{port}" for name, port in zip(names, reserve_ports(count)))
+    clients = reserve_ports(count)
     commands = [[program, "--name", name, "--nodes", nodes, "--clients", f"127.0.0.1:{port}", "--store", folder / name,
                  "--engine", engine, *options] for name, port in zip(names, clients)]
     return Servers(f"kv, {engine}", commands, folder, clients)
@@ -127,8 +120,8 @@ def start_kv(program, folder, engine, count, *options):
 
 def start_etcd(folder, count):
     names = NAMES[:count]
-    peers = dict(zip(names, (f"http://127.0.0.1:{p}" for p in free_ports(count))))
-    ports = free_ports(count)
+    peers = dict(zip(names, (f"http://127.0.0.1:{p}" for p in reserve_ports(count))))
+    ports = reserve_ports(count)
     commands = []
     for name, port in zip(names, ports):
         client = f"http://127.0.0.1:{port}"

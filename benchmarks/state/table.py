@@ -31,18 +31,15 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
+from tools.ports import reserve_ports  # noqa: E402
+
 NAMES = "abc"
 ELECTION_TIMEOUT = 1.0  # That of kv, in seconds.
 WRITE_RATE = 5_000_000  # Bytes of values in a second.
 STEADY_SECONDS = 30
 RESTARTS = 5
 SO_TIMESTAMP = 29  # That of Linux; Python has no name for it.
-
-
-def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-    return ports
 
 
 def wait_until(condition: Callable[[], object], what: str, seconds: float = 900) -> None:
@@ -110,7 +107,7 @@ def time_pings(port: int, longest: ctypes.c_double) -> None:
 
 class Cluster:
     def __init__(self, kv: pathlib.Path, folder: pathlib.Path) -> None:
-        ports = free_ports(6)
+        ports = reserve_ports(6)
         self.kv, self.folder = kv, folder
         self.peers, self.clients = dict(zip(NAMES, ports)), dict(zip(NAMES, ports[3:]))
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
@@ -225,7 +222,7 @@ def measure_groups(program: pathlib.Path, folder: pathlib.Path, groups: int) -> 
         return sum(int(path.read_text().split()[0]) for host in hosts
                    for path in pathlib.Path(f"/proc/{host.pid}/task").glob("*/schedstat")) / 1e9
 
-    ports = list(map(str, free_ports(3)))
+    ports = list(map(str, reserve_ports(3)))
     with contextlib.ExitStack() as stack:
         hosts = []
         for name in NAMES:

@@ -6,7 +6,6 @@ import os
 import pathlib
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -32,15 +31,6 @@ def until(condition, describe):
             raise AssertionError(f"waited {nodes.PATIENCE} s in vain: {describe()}")
         time.sleep(0.02)
     return value
-
-
-def free_address():
-    """Returns an address that nobody listens at, with a port below those that clients are given."""
-    while True:
-        port = 10000 + int.from_bytes(os.urandom(2), "big") % 20000
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return f"127.0.0.1:{port}"
 
 
 class Process(contextlib.AbstractContextManager):
@@ -85,7 +75,7 @@ class Store(contextlib.AbstractContextManager):
     def __init__(self, option):
         self.scratch = tempfile.TemporaryDirectory(prefix="coterie_")
         self.folder = pathlib.Path(self.scratch.name)
-        self.address = free_address()
+        self.address = f"127.0.0.1:{nodes.reserve_port()}"
         self.options = (option, self.address)
         self.words = ()
         self.server = None
@@ -126,7 +116,7 @@ class Etcd(Store):
         if not shutil.which("etcd") or not shutil.which("etcdctl"):
             raise unittest.SkipTest("etcd or etcdctl is not installed")
         super().__init__("--etcd")
-        clients, peers = f"{scheme}://{self.address}", f"http://{free_address()}"
+        clients, peers = f"{scheme}://{self.address}", f"http://127.0.0.1:{nodes.reserve_port()}"
         self.member = ("--name", "a", "--data-dir", self.folder / "data", "--initial-advertise-peer-urls", peers,
                        "--initial-cluster", f"a={peers}")
         self.words = ("etcd", *self.member, "--listen-client-urls", clients, "--advertise-client-urls", clients,

@@ -17,7 +17,6 @@ import pathlib
 import random
 import re
 import signal
-import socket
 import subprocess
 import tempfile
 import threading
@@ -40,22 +39,13 @@ AMOUNTS = range(1_000_000, 2_000_000)
 ERROR_ENDINGS = {503: " (not applied)\n", 504: " (outcome unknown)\n"}
 
 
-def reserve_port() -> socket.socket:
-    """Keeps a port from others while its node is down. Asio needs the first option, and cpp-httplib the second."""
-    holder = socket.socket()
-    holder.bind(("127.0.0.1", 0))
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
-    return holder
-
-
 class Cluster:
     """The three processes. Each keeps its ports and its directory over restarts."""
 
     def __init__(self, cleanup: contextlib.ExitStack) -> None:
         self.folder = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="coterie_")))
-        self.http_ports = {name: cleanup.enter_context(reserve_port()).getsockname()[1] for name in NAMES}
-        self.raft_ports = {name: cleanup.enter_context(reserve_port()).getsockname()[1] for name in NAMES}
+        self.http_ports = {name: nodes.reserve_port() for name in NAMES}
+        self.raft_ports = {name: nodes.reserve_port() for name in NAMES}
         self.running: dict[str, subprocess.Popen[str]] = {}
         cleanup.callback(lambda: self.end(signal.SIGKILL, *self.running))
 

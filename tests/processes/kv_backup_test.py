@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import nodes
-from kv_server import OK, PROGRAM, Connection, bulk, free_ports, wait_until
+from kv_server import OK, PROGRAM, Connection, bulk, wait_until
 
 KEYS = 300
 FLIPS = int(os.environ.get("COTERIE_BACKUP_FLIPS", "40"))
@@ -29,7 +29,7 @@ def value_of(key: int) -> bytes:
 class BackupTest(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie_")))
-        ports = free_ports(12)
+        ports = nodes.reserve_ports(12)
         self.peers, self.clients = dict(zip("abcxyz", ports)), dict(zip("abcxyz", ports[6:]))
         self.running: dict[str, subprocess.Popen[bytes]] = {}
         self.addCleanup(lambda: [self.kill(name) for name in list(self.running)])
@@ -42,9 +42,9 @@ class BackupTest(unittest.TestCase):
         peers = ["--nodes", self.nodes_of(cluster)] if name in cluster else [
             "--join", f"127.0.0.1:{self.peers[cluster[0]]}", "--listen", f"127.0.0.1:{self.peers[name]}"]
         self.running[name] = subprocess.Popen(
-            [PROGRAM, "--name", name, "--engine", "raft", *peers,
+            [PROGRAM, "--name", name, "--engine", "raft", "--log-level", "error", *peers,
              "--clients", f"127.0.0.1:{self.clients[name]}", *flags],
-            cwd=self.folder, env=nodes.ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            cwd=self.folder, env=nodes.ENVIRONMENT, stdout=subprocess.DEVNULL)
 
     def kill(self, name: str) -> None:
         self.running[name].kill()

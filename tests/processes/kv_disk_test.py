@@ -14,7 +14,7 @@ import time
 import unittest
 
 import nodes
-from kv_server import OK, PROGRAM, Connection, bulk, free_ports, wait_until
+from kv_server import OK, PROGRAM, Connection, bulk, wait_until
 
 NAMES = "abc"
 KEYS = 900
@@ -28,7 +28,7 @@ def value_of(key):
 class DiskTest(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coterie_")))
-        ports = free_ports(6)
+        ports = nodes.reserve_ports(6)
         self.peers, self.clients = dict(zip(NAMES, ports)), dict(zip(NAMES, ports[3:]))
         self.running = {}
         self.addCleanup(lambda: [self.kill(name) for name in list(self.running)])

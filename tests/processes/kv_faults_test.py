@@ -12,7 +12,6 @@ import os
 import random
 import re
 import signal
-import socket
 import time
 import unittest
 
@@ -24,14 +23,6 @@ SEED = int(os.environ.get("COTERIE_TEST_SEED", random.randrange(2**32)))
 ROUND = 20  # seconds at most, before the nodes have calm and are judged
 NAMES = "abcde"
 PROGRAMS = nodes.PROGRAMS.parents[1] / "examples/bin"
-
-
-def reserve_port():
-    """A port on which a node can listen again and again. Nobody else is given it while the socket is open."""
-    holder = socket.socket()
-    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    holder.bind(("127.0.0.1", 0))
-    return holder
 
 
 class Store(nodes.Node):
@@ -55,9 +46,7 @@ class Cluster(nodes.NodeTest):
         self.began = time.monotonic()
         self.done = collections.Counter()
         self.options = ["--engine", engine, *options]
-        self.clients = {name: reserve_port() for name in NAMES}
-        for holder in self.clients.values():
-            self.addCleanup(holder.close)
+        self.clients = {name: nodes.reserve_port() for name in NAMES}
         self.network = Network(NAMES, SEED)
         await self.network.open()
         self.addAsyncCleanup(self.network.close)
@@ -65,7 +54,7 @@ class Cluster(nodes.NodeTest):
         await asyncio.gather(*(self.run_node(name) for name in NAMES))
 
     def where(self, name):
-        return "127.0.0.1:%d" % self.clients[name].getsockname()[1]
+        return "127.0.0.1:%d" % self.clients[name]
 
     def log(self, what, *counted):
         self.done.update(counted)
@@ -105,7 +94,7 @@ class Cluster(nodes.NodeTest):
 
     async def status(self, name):
         """What a node answers to KV STATUS."""
-        reader, writer = await asyncio.open_connection("127.0.0.1", self.clients[name].getsockname()[1])
+        reader, writer = await asyncio.open_connection("127.0.0.1", self.clients[name])
         writer.write(b"KV STATUS\r\n")
         words = []
         for _ in range(int((await reader.readline())[1:])):

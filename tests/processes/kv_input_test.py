@@ -5,7 +5,8 @@ import socket
 import subprocess
 import unittest
 
-from kv_server import OK, Server, bulk, free_ports
+import nodes
+from kv_server import OK, Server, bulk
 from saved_text import PROGRAMS, ToolTest, saved_forms
 
 
@@ -57,7 +58,7 @@ class KvInput(ToolTest):
     def test_a_name_of_this_machine_needs_no_key(self):
         for engine in "raft", "dynamo":
             with self.subTest(engine):
-                peers = ",".join(f"{name}=localhost:{port}" for name, port in zip("ab", free_ports(2)))
+                peers = ",".join(f"{name}=localhost:{nodes.reserve_port()}" for name in "ab")
                 a, b = (Server(self.addCleanup, "--nodes", peers, "--engine", engine, name=name) for name in "ab")
                 self.assertIn("for nodes at 127.0.0.1:", a.banner)
                 self.assertEqual(a.ready().connect().ask("SET", "k", "v"), OK)

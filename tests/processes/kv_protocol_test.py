@@ -13,7 +13,8 @@ import subprocess
 import tempfile
 import unittest
 
-from kv_server import OK, Connection, Server, bulk, free_ports, wait_until
+import nodes
+from kv_server import OK, Connection, Server, bulk, wait_until
 
 SEED = int(os.environ.get("COTERIE_TEST_SEED", random.randrange(2**32)))
 QUEUED = b"+QUEUED\r\n"
@@ -112,7 +113,7 @@ class Raft(BothEngines, unittest.TestCase):
     def start_redis(self):
         if not shutil.which("redis-server"):
             self.skipTest("redis-server is not installed")
-        port, = free_ports(1)
+        port = nodes.reserve_port()
         folder = tempfile.TemporaryDirectory(prefix="coterie_")
         self.addCleanup(folder.cleanup)
         redis = subprocess.Popen(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", ""],

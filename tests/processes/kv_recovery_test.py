@@ -9,8 +9,8 @@ import signal
 import socket
 import unittest
 
-import kv_faults_test
 import kv_operate_test
+import nodes
 from kv_operate_test import KV, Store, run
 
 COORDINATE = KV.parent / "coordinate"
@@ -27,11 +27,8 @@ class Site:
         self.first = first
         self.options = options
         self.seeds = {}  # The other nodes join through the first one.
-        self.ports = collections.defaultdict(self.reserve)
+        self.ports = collections.defaultdict(nodes.reserve_port)
         self.running = {}
-
-    def reserve(self):
-        return self.test.enterContext(kv_faults_test.reserve_port()).getsockname()[1]
 
     def address(self, name):
         return f"127.0.0.1:{self.ports[name]}"

@@ -24,11 +24,6 @@ def bulk(value):
     return b"$%d\r\n%s\r\n" % (len(value), value)
 
 
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-
-
 def wait_until(condition, what):
     deadline = time.monotonic() + nodes.PATIENCE
     while not condition():

@@ -11,7 +11,7 @@ import unittest
 
 import nodes
 from certificates import Authority
-from coordinate_stores import KV, Process, free_address
+from coordinate_stores import KV, Process
 from proxy import Proxy
 
 SLOW = 600  # seconds of a lookup that outlasts each deadline of a test
@@ -30,7 +30,7 @@ class MockNetwork(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="coterie_")))
-        self.port = int(free_address().split(":")[1])
+        self.port = nodes.reserve_port()
         subnet = "127.%d.%d" % tuple(1 + byte % 250 for byte in os.urandom(2))
         self.unused = (f"{subnet}.{host}" for host in range(1, 255))
         self.records = {}  # the IP addresses of each name

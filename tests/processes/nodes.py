@@ -8,10 +8,15 @@ import os
 import pathlib
 import resource
 import signal
+import sys
 import tempfile
 import unittest
 
-BUILT = pathlib.Path(__file__).resolve().parents[2] / "build/test/tests/processes"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT))
+from tools.ports import reserve_port, reserve_ports  # noqa: E402, F401
+
+BUILT = ROOT / "build/test/tests/processes"
 PROGRAMS = pathlib.Path(os.environ.get("COTERIE_PROGRAMS", BUILT))
 
 # So long a test waits for what has to come. A slow machine passes, and a node that hangs is found.

@@ -12,7 +12,7 @@ import threading
 import unittest
 
 import nodes
-from http_counter_test import NAMES, PROGRAMS, reserve_port
+from http_counter_test import NAMES, PROGRAMS
 from kv_server import wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -54,7 +54,7 @@ class Replicator(unittest.TestCase):
         self.cleanup = contextlib.ExitStack()
         self.addCleanup(self.cleanup.close)
         self.folder = pathlib.Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="coterie_")))
-        self.ports = {name: self.cleanup.enter_context(reserve_port()).getsockname()[1] for name in NAMES}
+        self.ports = {name: nodes.reserve_port() for name in NAMES}
         self.running = {}
         self.cleanup.callback(self.kill_all)
 
