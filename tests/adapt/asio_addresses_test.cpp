@@ -49,6 +49,7 @@
 
 #include "adapt/asio_peers.hpp"
 #include "support/catch.hpp"
+#include "support/ports.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -260,7 +261,7 @@ TEST_CASE("a copy of a directory that starts elsewhere does not call the origina
     for (const char* name : {"a", "b", "c"})
         originals.emplace_back(
             live.io, adapt::asio_host_options{.name = name, .listen = live.options[name].listen});
-    const std::string free = test::node(live.io, {.name = "free"}).host->address();
+    const std::string free = test::reserve_address();
     const test::node stranger(live.io, {.name = "stranger", .cluster = "other"});
 
     const adapt::asio_host_options before = live.options["d"];

@@ -38,6 +38,7 @@
 #include "support/allocation_counter.hpp"
 #include "support/catch.hpp"
 #include "support/host_protocols.hpp"
+#include "support/ports.hpp"
 #include "support/seed.hpp"
 #include "support/temporary_folder.hpp"
 
@@ -268,7 +269,7 @@ TEST_CASE("hosts talk by IPv6, and one on all addresses hears both kinds") {
 
 TEST_CASE("peers are told the address to advertise, and find each other by it") {
     asio::io_context io;
-    const std::string free = node(io, {.name = "b"}).host->address();
+    const std::string free = test::reserve_address();
     const std::string port = free.substr(free.rfind(':'));
     node b(io, {.name = "b", .listen = free, .advertise = "localhost" + port});
     CHECK(b.host->address() == "localhost" + port);
@@ -284,9 +285,7 @@ TEST_CASE(
     "seeds are found whatever their names, as soon as they are there, and one may be the node "
     "itself") {
     asio::io_context io;
-    auto away = std::make_unique<node>(io, asio_host_options{.name = "away"});
-    const std::string address = away->host->address();
-    away.reset();
+    const std::string address = test::reserve_address();
     node b(io, {.name = "b"});
     asio_host_options options{.name = "a", .seeds = {b.host->address(), address}};
     options.reconnect = {.base = 1ms, .cap = 20ms};
@@ -294,12 +293,11 @@ TEST_CASE(
     texts met;
     a.host->on_peer([&](const std::string& name) { met.push_back(name); });
     REQUIRE(run_until(io, [&] { return met == texts{"b"}; }));
-    away = std::make_unique<node>(
-        io, asio_host_options{.name = "late", .listen = address, .seeds = {address}});
+    const node away(io, {.name = "late", .listen = address, .seeds = {address}});
     REQUIRE(run_until(io, [&] { return met.size() == 2; }));
     CHECK(met == texts{"b", "late"});
     a.send("late", "hello");
-    REQUIRE(run_until(io, [&] { return away->texts() == texts{"hello"}; }));
+    REQUIRE(run_until(io, [&] { return away.texts() == texts{"hello"}; }));
 }
 
 TEST_CASE("an option that makes no sense is named, with what was expected") {
@@ -415,7 +413,7 @@ TEST_CASE("a learned address is never tried for a configured peer, even while th
 
 TEST_CASE("a configured peer that has moved is reached where it says that it is") {
     asio::io_context io;
-    const std::string left = node(io, {.name = "b"}).host->address();
+    const std::string left = test::reserve_address();
     node a(io, {.name = "a", .peers = {{"b", left}}});
     node b(io, {.name = "b", .peers = {{"a", a.host->address()}}});
     b.send("a", "hello");
@@ -448,8 +446,8 @@ TEST_CASE("two nodes that dial at once end up with one stream, and lose nothing"
 
 TEST_CASE("a restarted node is met again, and its streams and sessions are new ones") {
     asio::io_context io;
-    auto b = std::make_unique<node>(io, asio_host_options{.name = "b"});
-    const std::string address = b->host->address();
+    const std::string address = test::reserve_address();
+    auto b = std::make_unique<node>(io, asio_host_options{.name = "b", .listen = address});
     node a(io, {.name = "a", .peers = {{"b", address}}});
     int met = 0;
     a.host->on_peer([&](const std::string&) { ++met; });
@@ -473,9 +471,7 @@ TEST_CASE("a restarted node is met again, and its streams and sessions are new o
 
 TEST_CASE("messages wait for a peer that is not there yet, and are given up after a while") {
     asio::io_context io;
-    auto b = std::make_unique<node>(io, asio_host_options{.name = "b"});
-    const std::string address = b->host->address();
-    b.reset();
+    const std::string address = test::reserve_address();
     asio_host_options options{.name = "a", .peers = {{"b", address}}, .connect_timeout = 300ms};
     options.reconnect = {.base = 1ms, .cap = 20ms};
     node a(io, std::move(options));
@@ -487,24 +483,21 @@ TEST_CASE("messages wait for a peer that is not there yet, and are given up afte
     a.send("b", "1");
     a.send("b", "2", channel::stream);
     run_for(io, 20ms);
-    b = std::make_unique<node>(io, asio_host_options{.name = "b", .listen = address});
-    REQUIRE(run_until(io, [&] { return b->texts().size() == 2; }));
+    const node b(io, {.name = "b", .listen = address});
+    REQUIRE(run_until(io, [&] { return b.texts().size() == 2; }));
     CHECK(a.host->network().broken == 1);
 }
 
 TEST_CASE("a peer that has come back is dialed at once, however long it was away") {
     asio::io_context io;
-    auto b = std::make_unique<node>(io, asio_host_options{.name = "b"});
-    const std::string address = b->host->address();
-    b.reset();
+    const std::string address = test::reserve_address();
     asio_host_options options{.name = "a", .peers = {{"b", address}}, .connect_timeout = 1h};
     options.reconnect = {.base = 10h, .cap = 10h};
     node a(io, std::move(options));
     a.send("b", "hello", channel::stream);
     run_for(io, 20ms);  // the connection is refused
-    b = std::make_unique<node>(
-        io, asio_host_options{.name = "b", .listen = address, .seeds = {a.host->address()}});
-    REQUIRE(run_until(io, [&] { return b->texts() == texts{"hello"}; }));
+    const node b(io, {.name = "b", .listen = address, .seeds = {a.host->address()}});
+    REQUIRE(run_until(io, [&] { return b.texts() == texts{"hello"}; }));
 }
 
 TEST_CASE("a stream whose peer does not read is full, and ready again when it does") {

@@ -28,6 +28,7 @@
 #include "adapt/asio_peers.hpp"
 #include "support/catch.hpp"
 #include "support/option_rows.hpp"
+#include "support/ports.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -118,9 +119,9 @@ TEST_CASE("options of a host on sockets") {
     SET_ALONE(good, tls) = nullptr;  // asio_tls_test.cpp has the certificates.
     test::check_good(good, [](const asio_host_options& o) {
         asio::io_context io;
-        auto b =
-            std::make_unique<test::node>(io, asio_host_options{.name = "b", .cluster = o.cluster});
-        const std::string address = b->host->address();
+        const std::string address = test::reserve_address();
+        auto b = std::make_unique<test::node>(
+            io, asio_host_options{.name = "b", .cluster = o.cluster, .listen = address});
         test::node a(io, o);
         a.host->learn("b", address);
         a.send("b", "first", channel::stream);

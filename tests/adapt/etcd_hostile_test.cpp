@@ -24,7 +24,7 @@
 #include "adapt/etcd_asker.hpp"
 #include "adapt/link_asker.hpp"
 #include "support/catch.hpp"
-#include "support/child_process.hpp"
+#include "support/ports.hpp"
 
 using namespace coterie;
 using coordination::request;
@@ -203,7 +203,7 @@ TEST_CASE("An address that is none is final, and a closed port is not", "[concur
     for (const char* address : {"", "http://", "127.0.0.1:b", "127.0.0.1:99999999999"})
         test::check_refusal(answer_of(address, request::list), store_errc::misconfigured,
                             "expected host:port");
-    const std::string port = std::to_string(test::find_free_port());
+    const std::string port = std::to_string(test::reserve_port());
     for (const char* host : {"127.0.0.1:", "https://127.0.0.1:"})
         test::check_refusal(test::etcd_asker(host + port).list({"a"}), store_errc::unavailable,
                             "cannot connect");

@@ -22,6 +22,7 @@
 
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
+#include "support/ports.hpp"
 #include "support/skip.hpp"
 
 namespace coterie::test {
@@ -58,8 +59,8 @@ public:
         : security_(std::move(security)), arguments_(std::move(arguments)), servers_(count) {
         for (std::size_t i = 0; i < count; ++i) {
             server& s = servers_[i];
-            s.client = (is_secure() ? "https://" : "http://") + free_address();
-            s.peer = "http://" + free_address();
+            s.client = (is_secure() ? "https://" : "http://") + reserve_address();
+            s.peer = "http://" + reserve_address();
             members_ += (i == 0 ? "" : ",") + name(i) + '=' + s.peer;
         }
         for (std::size_t i = 0; i < count; ++i) start(i);
@@ -171,7 +172,6 @@ private:
         std::optional<child_process> process;
     };
 
-    static std::string free_address() { return "127.0.0.1:" + std::to_string(find_free_port()); }
     static std::string name(std::size_t i) { return "etcd" + std::to_string(i); }
     [[nodiscard]] bool is_secure() const { return !security_.certificate.empty(); }
     [[nodiscard]] std::string output() const { return file("output"); }

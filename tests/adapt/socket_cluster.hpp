@@ -23,6 +23,7 @@
 
 #include "support/catch.hpp"
 #include "support/host_cluster.hpp"
+#include "support/ports.hpp"
 #include "support/temporary_folder.hpp"
 
 namespace coterie::test {
@@ -42,7 +43,6 @@ public:
         node& n = nodes_[name];
         n.program = std::move(program);
         begin(name);
-        n.address = n.host->address();
         for (auto& [other, there] : nodes_) {
             REQUIRE(there.host->learn(name, n.address));
             REQUIRE(n.host->learn(other, there.address));
@@ -71,7 +71,7 @@ public:
 private:
     struct node {
         callback<void(host&)> program;
-        std::string address = "127.0.0.1:0";
+        std::string address = reserve_address();
         std::unique_ptr<adapt::asio_host> host;
     };
 

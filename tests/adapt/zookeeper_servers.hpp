@@ -20,6 +20,7 @@
 
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
+#include "support/ports.hpp"
 #include "support/skip.hpp"
 
 namespace coterie::test {
@@ -54,7 +55,7 @@ public:
         };
         std::vector<ports> all;
         for (std::size_t i = 0; i < n; ++i)
-            all.push_back({find_free_port(), find_free_port(), find_free_port()});
+            all.push_back({reserve_port(), reserve_port(), reserve_port()});
         for (std::size_t i = 0; i < n; ++i) {
             const std::filesystem::path home = folder(i);
             std::filesystem::create_directories(home / "data");

@@ -36,7 +36,7 @@
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
-#include "support/child_process.hpp"
+#include "support/ports.hpp"
 
 namespace adapt = coterie::adapt;
 namespace test = coterie::test;
@@ -137,7 +137,7 @@ TEST_CASE("A link says why it reaches no ZooKeeper", "[concurrent]") {
                 "resolved");
 
     const int listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const std::uint16_t port = test::find_free_port();
+    const std::uint16_t port = test::reserve_port();
     sockaddr_in at{};
     at.sin_family = AF_INET;
     at.sin_port = htons(port);

@@ -19,8 +19,8 @@
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
-#include "support/child_process.hpp"
 #include "support/coordination_suite.hpp"
+#include "support/ports.hpp"
 #include "support/thread_bench.hpp"
 
 namespace adapt = coterie::adapt;
@@ -250,7 +250,7 @@ TEST_CASE("A lock outlasts a restart of ZooKeeper, and can be given back afterwa
     if (!test::zookeeper_servers::are_installed()) return;
     test::zookeeper_servers servers(1, {.config = "maxSessionTimeout=600000"});
     // Of two addresses, libzookeeper alone would try one for ever.
-    auto b = bench_of(servers.names() + ",127.0.0.1:" + std::to_string(test::find_free_port()));
+    auto b = bench_of(servers.names() + ",127.0.0.1:" + std::to_string(test::reserve_port()));
     for (const char* name : {"a", "b"}) b.add(name, {.lease = {.ttl = std::chrono::minutes(2)}});
     const auto held = b.lock("a", "door");
     b.wait_for("a", held, acquired);

@@ -23,6 +23,7 @@
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
 #include "support/coordination_suite.hpp"
+#include "support/ports.hpp"
 #include "support/thread_bench.hpp"
 
 using namespace std::chrono_literals;
@@ -41,8 +42,8 @@ public:
         std::ofstream(folder_.path() / "key") << key;
         std::filesystem::permissions(folder_.path() / "key", std::filesystem::perms::owner_read);
         for (std::size_t i = 0; i < size; ++i) {
-            nodes_ += (i == 0 ? "n" : ",n") + std::to_string(i) + '=' + find_address();
-            servers_.push_back(find_address());
+            nodes_ += (i == 0 ? "n" : ",n") + std::to_string(i) + '=' + test::reserve_address();
+            servers_.push_back(test::reserve_address());
         }
         for (std::size_t i = 0; i < size; ++i) processes_.push_back(begin(i));
         wait();
@@ -62,9 +63,6 @@ public:
     }
 
 private:
-    static std::string find_address() {
-        return "127.0.0.1:" + std::to_string(test::find_free_port());
-    }
     /// Until the processes have a leader.
     void wait() {
         const auto end = std::chrono::steady_clock::now() + 60s;

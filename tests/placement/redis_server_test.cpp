@@ -17,6 +17,7 @@
 
 #include "support/catch.hpp"
 #include "support/child_process.hpp"
+#include "support/ports.hpp"
 #include "support/seed.hpp"
 #include "support/skip.hpp"
 #include "support/temporary_folder.hpp"
@@ -58,7 +59,7 @@ TEST_CASE("redis_slot agrees with a real redis-server on random keys") {
     test::child_process server(
         {"redis-server", "--port", "0", "--unixsocket", path, "--dir", folder.path().string(),
          "--cluster-enabled", "yes", "--bind", "127.0.0.1", "--cluster-port",
-         std::to_string(test::find_free_port())},
+         std::to_string(test::reserve_port())},
         log);
 
     const adapt::detail::descriptor connection(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));

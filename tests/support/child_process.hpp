@@ -5,20 +5,15 @@
 // goes with them, and end with the test.
 
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cstdint>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <random>
-#include <set>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -36,26 +31,6 @@ inline bool is_installed(const std::string& program) {
     for (std::string folder; std::getline(folders, folder, ':');)
         if (::access((folder + '/' + program).c_str(), X_OK) == 0) return true;
     return false;
-}
-
-/// A TCP port of 127.0.0.1 that nobody listens on now. It is none of those that the system gives to clients: a client that tries to
-/// reach a server there before it listens could be given the same port, and would then be connected to itself.
-inline std::uint16_t find_free_port() {
-    // The servers of a cluster get their ports before any of them listens, so none may be given twice.
-    static std::set<std::uint16_t> given;
-    std::random_device random;
-    for (;;) {
-        const auto port = static_cast<std::uint16_t>(10'000 + random() % 20'000);
-        const int s = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        REQUIRE(s >= 0);
-        sockaddr_in at{};
-        at.sin_family = AF_INET;
-        at.sin_port = htons(port);
-        at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        const bool is_free = ::bind(s, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0;
-        ::close(s);
-        if (is_free && given.insert(port).second) return port;
-    }
 }
 
 /// A program that runs until this ends, or until the thread ends that has started it.
