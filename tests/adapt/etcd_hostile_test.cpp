@@ -3,7 +3,6 @@
 // Servers that are no etcd, or half of one: they neither crash a client nor hold it up. A test that hangs has failed.
 #include <coterie/adapt/etcd.hpp>
 
-#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
@@ -37,30 +37,22 @@ class hostile_server {
 public:
     hostile_server(std::string text, std::string endless = {})
         : text_(std::move(text)), endless_(std::move(endless)) {
-        sockaddr_in at{};
-        at.sin_family = AF_INET;
-        at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        socklen_t size = sizeof at;
-        REQUIRE(::bind(listener_, reinterpret_cast<sockaddr*>(&at), size) == 0);
-        REQUIRE(::listen(listener_, 16) == 0);
-        REQUIRE(::getsockname(listener_, reinterpret_cast<sockaddr*>(&at), &size) == 0);
-        address_ = "127.0.0.1:" + std::to_string(ntohs(at.sin_port));
+        REQUIRE(::listen(listener_.get(), 16) == 0);
         accepting_ = std::thread([this] { accept(); });
     }
     hostile_server(const hostile_server&) = delete;
     hostile_server& operator=(const hostile_server&) = delete;
     ~hostile_server() {
-        ::shutdown(listener_, SHUT_RDWR);
+        ::shutdown(listener_.get(), SHUT_RDWR);
         accepting_.join();
         for (connection& c : connections_) {
             ::shutdown(c.socket, SHUT_RDWR);
             c.serving.join();
             ::close(c.socket);
         }
-        ::close(listener_);
     }
 
-    [[nodiscard]] const std::string& address() const noexcept { return address_; }
+    [[nodiscard]] std::string address() const { return test::loopback_address(listener_); }
     /// Returns when a request has come.
     void wait() { asked_.acquire(); }
 
@@ -71,8 +63,8 @@ private:
     };
 
     void accept() {
-        for (int s = ::accept(listener_, nullptr, nullptr); s >= 0;
-             s = ::accept(listener_, nullptr, nullptr))
+        for (int s = ::accept(listener_.get(), nullptr, nullptr); s >= 0;
+             s = ::accept(listener_.get(), nullptr, nullptr))
             connections_.push_back({s, std::thread([this, s] { serve(s); })});
     }
     void serve(int s) {
@@ -96,8 +88,7 @@ private:
 
     std::string text_;
     std::string endless_;
-    int listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    std::string address_;
+    adapt::detail::descriptor listener_ = test::bind_loopback(SOCK_STREAM);
     std::counting_semaphore<> asked_{0};
     std::vector<connection> connections_;
     std::thread accepting_;

@@ -5,9 +5,7 @@
 #include <future>
 #include <string>
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <sys/socket.h>  // IWYU pragma: keep
 
 #include <coterie/adapt/zookeeper.hpp>
 #include <coterie/adapt/zookeeper_connection.hpp>
@@ -15,6 +13,7 @@
 
 #include "support/catch.hpp"
 #include "support/option_rows.hpp"
+#include "support/ports.hpp"
 
 using namespace coterie;
 using std::chrono::milliseconds;
@@ -23,14 +22,8 @@ using std::chrono::seconds;
 TEST_CASE("options of a link to ZooKeeper") {
     using adapt::zookeeper_options;
     // The socket keeps its port and does not listen, so each connection is refused.
-    const int down = ::socket(AF_INET, SOCK_STREAM, 0);
-    sockaddr_in at{};
-    at.sin_family = AF_INET;
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof(at);
-    REQUIRE(::bind(down, reinterpret_cast<sockaddr*>(&at), size) == 0);
-    REQUIRE(::getsockname(down, reinterpret_cast<sockaddr*>(&at), &size) == 0);
-    const std::string address = "127.0.0.1:" + std::to_string(ntohs(at.sin_port));
+    const auto down = test::bind_loopback(SOCK_STREAM);
+    const std::string address = test::loopback_address(down);
 
     // The default patience would make each row wait for ten seconds.
     test::option_rows<zookeeper_options> good{.base = {.patience = milliseconds(20)}}, bad;
@@ -59,7 +52,6 @@ TEST_CASE("options of a link to ZooKeeper") {
                             .asked = {.what = coordination::request::list, .keys = {.key = "k"}}});
         CHECK(answered.get() == coordination::store_errc::unavailable);
     });
-    ::close(down);
     CHECK(zookeeper_options().find_bad() == nullptr);
 
     SET_ALONE(bad, patience) = seconds(0);

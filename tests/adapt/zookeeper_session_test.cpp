@@ -2,7 +2,6 @@
 //
 // What a link to ZooKeeper refuses and why, how users share a server, and what a program inherits from the link.
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <poll.h>  // IWYU pragma: keep
 #include <sys/socket.h>
 #include <unistd.h>
@@ -10,7 +9,6 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
-#include <cstdint>
 #include <expected>
 #include <filesystem>
 #include <future>
@@ -136,14 +134,9 @@ TEST_CASE("A link says why it reaches no ZooKeeper", "[concurrent]") {
     check_fails(client_of(unknown_host, "", impatient).read({.key = "a"}), store_errc::unavailable,
                 "resolved");
 
-    const int listener = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const std::uint16_t port = test::reserve_port();
-    sockaddr_in at{};
-    at.sin_family = AF_INET;
-    at.sin_port = htons(port);
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    REQUIRE(::bind(listener, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0);
-    const std::string address = "127.0.0.1:" + std::to_string(port);
+    const auto bound = test::bind_loopback(SOCK_STREAM);
+    const int listener = bound.get();
+    const std::string address = test::loopback_address(bound);
     check_fails(client_of(address + "/x/").lock("a"), store_errc::misconfigured, "/x/");
     check_fails(client_of(address, "", {.timeout = std::chrono::seconds(3)}).read({.key = "a"}),
                 store_errc::unavailable, "refused");
@@ -162,7 +155,6 @@ TEST_CASE("A link says why it reaches no ZooKeeper", "[concurrent]") {
     const auto found = client_of(address).read({.key = "a"});
     ::shutdown(listener, SHUT_RDWR);
     web.join();
-    ::close(listener);
     check_fails(found, store_errc::misconfigured, "not ZooKeeper");
 }
 
@@ -256,15 +248,10 @@ TEST_CASE("A session that leaves silent servers tries each one once in a round")
     std::vector<pollfd> servers;  // NOLINT(misc-include-cleaner): poll.h has it
     std::string hosts;
     for (std::size_t i = 0; i < count; ++i) {
-        const int server = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM, 0)).get();
-        sockaddr_in at{};
-        at.sin_family = AF_INET;
-        at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        socklen_t size = sizeof at;
-        REQUIRE(::bind(server, reinterpret_cast<sockaddr*>(&at), size) == 0);
+        sockets.push_back(test::bind_loopback(SOCK_STREAM));
+        const int server = sockets.back().get();
         REQUIRE(::listen(server, 8) == 0);
-        REQUIRE(::getsockname(server, reinterpret_cast<sockaddr*>(&at), &size) == 0);
-        hosts += "127.0.0.1:" + std::to_string(ntohs(at.sin_port)) + ',';
+        hosts += test::loopback_address(sockets.back()) + ',';
         servers.push_back({server, POLLIN, 0});  // NOLINT(misc-include-cleaner): poll.h has it
     }
     hosts.pop_back();

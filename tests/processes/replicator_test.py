@@ -15,8 +15,6 @@ import nodes
 from http_counter_test import NAMES, PROGRAMS
 from kv_server import wait_until
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-
 
 class Node:
     """One process. A thread reads what it prints."""
@@ -111,8 +109,8 @@ class Replicator(unittest.TestCase):
         count_on_each(90)
 
     def test_the_manual_shows_this_program(self):
-        source = (ROOT / "examples/quickstart/replicator.cpp").read_text()
-        self.assertIn(source[source.index("#include"):], (ROOT / "docs/crdt.md").read_text())
+        source = (nodes.ROOT / "examples/quickstart/replicator.cpp").read_text()
+        self.assertIn(source[source.index("#include"):], (nodes.ROOT / "docs/crdt.md").read_text())
 
 
 if __name__ == "__main__":

@@ -4,8 +4,8 @@
 // The progress of an operator's command that moves many bytes, and its interruption.
 
 #include <signal.h>  // NOLINT(modernize-deprecated-headers): the signals of POSIX
-#include <chrono>
 
+#include <chrono>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
