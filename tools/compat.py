@@ -10,7 +10,8 @@ programs  The programs in the release's README.md and docs/ compile, joined into
           still in today's pages are left to snippets.py. With --full all are compiled, each alone, which also finds
           an include that a header no longer gives.
 examples  Each file of the release's examples and benchmarks compiles. This part runs with --full, or when named.
-history   No commit, and no uncommitted change, takes anything out of tests/data/releases.
+history   No commit, and no uncommitted change, takes anything out of tests/data/releases, or changes or removes a row
+          of crdt_golden.json or wire_golden.tsv in tests/data.
 
 The parts types and examples apply from 0.2.0 on.
 With --add COMMIT it writes the names.txt of a new release instead.
@@ -42,7 +43,13 @@ from snippets import FENCE
 Problems = collections.abc.Iterator[str]
 
 RELEASES = pathlib.Path("tests/data/releases")
+CRDT_GOLDEN = "tests/data/crdt_golden.json"
+WIRE_GOLDEN = "tests/data/wire_golden.tsv"
 PARTS = ("history", "names", "types", "programs", "examples")
+
+# This commit replaced rows of crdt_golden.json, and the file has their bytes again. It is part of ec43dc4, so it cannot
+# be amended.
+REPAIRED_COMMIT = "7c47083d9b7ca4b1288f210babcd106c05bb3cc3"
 
 # 0.2.0 changed dozens of the types of these releases, most of them to a type that converts from the old one. Comparing
 # today's types with those of 0.2.0 also holds every type that it kept.
@@ -91,19 +98,24 @@ def shown_headers(root: pathlib.Path, commit: str) -> set[str]:
     return {re.sub(r".*coterie/", "", path) for path in "".join(found).split()}
 
 
+def given_names(declared: dict[str, set[str]]) -> dict[str, set[str]]:
+    """The names that each public header gives, with those of all that it includes."""
+    return {header: {name for reached in headers.reached_from(header) for name in declared[reached]}
+            for header in declared if not headers.is_internal(header)}
+
+
 def gone_names(listed: str, today: dict[str, set[str]], shown: collections.abc.Set[str]) -> Problems:
-    given: set[str] = set()
+    """`today` is the result of `given_names`."""
     for line in listed.splitlines():
         if not line.startswith(" "):
             header = line
-            given = {name for reached in headers.reached_from(header) for name in today[reached]}
             is_public = f"\n{header}\n " in f"\n{listed}" or header in shown or header.split("/")[-1] in shown
             if header not in today and is_public:
                 yield f"<coterie/{header}> is gone"
         elif header in today:
             scope, *members = line.split()
             for name in ((scope + member).removeprefix("::") for member in members):
-                if name not in given:
+                if name not in today[header]:
                     yield f"<coterie/{header}> no longer gives {name}"
 
 
@@ -158,17 +170,30 @@ def broken_programs(units: list[list[Program]], compiler: str, flags: list[str],
         yield from filter(None, pool.map(lambda programs: unit_problem(programs, command), units))
 
 
+def keeps_json_rows(root: pathlib.Path, command: list[str], path: str) -> bool:
+    """Whether a change keeps all lines in their order. A row may gain the comma that a new row after it needs."""
+    patch = "".join(git(root, *command, "--text", "--no-color", "--no-ext-diff", "--unified=1000000", "--", path))
+    lines = patch.partition("\n@@")[2].splitlines()[1:]
+    before = [line[1:].strip(",") for line in lines if line.startswith((" ", "-"))]
+    after = (line[1:].strip(",") for line in lines if line.startswith((" ", "+")))
+    # Each search goes on in the generator where the last one has ended.
+    return all(row in after for row in before)
+
+
 def rewritten_files(root: pathlib.Path) -> Problems:
     options = ["-z", "--no-renames", "--diff-filter=MDT"]
-    paths = ["--", str(RELEASES)]
+    paths = ["--", str(RELEASES), CRDT_GOLDEN, WIRE_GOLDEN]
     # A later revert does not help, so the message names the commit.
     sources = {f"by the commit {commit}, which must be amended": ["show", "--format=", commit]
-               for commit in git(root, "log", "--format=%h", *options, *paths)}
+               for commit in git(root, "log", "--format=%h", *options, *paths)
+               if not REPAIRED_COMMIT.startswith(commit)}
     sources["in the working tree"] = ["diff", "HEAD"]
     for where, command in sources.items():
         for change in git(root, *command, "--numstat", *options, *paths):
             _, deleted, path = change.split("\t", 2)
-            if deleted != "0":  # For a binary file it is "-".
+            if deleted == "0":  # For a binary file it is "-".
+                continue
+            if path != CRDT_GOLDEN or not keeps_json_rows(root, command, path):
                 yield f"{path} was changed or removed {where}; what a release wrote is only ever added to"
 
 
@@ -184,14 +209,17 @@ def check_headers(for_names: list[str], for_types: list[str], flags: list[str]) 
     if for_names:
         print(f"names: {', '.join(for_names)}", flush=True)
         # A nested class of a release may be an alias today, so today's names look through one alias more.
-        names = names_in(unit, headers.INCLUDE, aliases=2)
+        names = given_names(names_in(unit, headers.INCLUDE, aliases=2))
         for commit in for_names:
             listed = upgraded((headers.ROOT / RELEASES / commit / "names.txt").read_text(), commit)
             for problem in gone_names(listed, names, shown_headers(headers.ROOT, commit)):
                 yield f"{commit}: {problem}"
+    if not released:
+        return
+    today = read_interface(unit, {scope for interface in released.values() for scope in interface.scopes()})
     for commit, interface in released.items():
         print(f"types: {sum(map(len, interface.declarations.values()))} declarations of {commit}", flush=True)
-        for problem in changed_types(interface, read_interface(unit, interface.scopes())):
+        for problem in changed_types(interface, today):
             yield f"{commit}: {problem}"
 
 

@@ -38,7 +38,7 @@ class Names(unittest.TestCase):
 
     def gone(self, *shown):
         today = public_names(self.library.include, ["-std=c++23"], aliases=2)
-        return list(compat.gone_names(self.listed, today, set(shown)))
+        return list(compat.gone_names(self.listed, compat.given_names(today), set(shown)))
 
     def test_each_kind_of_name_is_missed(self):
         for old, new, name in [("COTERIE_ONE", "COTERIE_TWO", "COTERIE_ONE"),
@@ -122,11 +122,11 @@ class Repository(unittest.TestCase):
         self.git("add", "--all")
         self.git("commit", "--message=change")
 
-
-class History(Repository):
     def rewritten(self):
         return sorted(pathlib.Path(problem.split()[0]).name for problem in compat.rewritten_files(self.root))
 
+
+class History(Repository):
     def test_files_and_rows_may_only_be_added(self):
         self.commit(rows=b"one\n", log=b"\0one", store=b"\0")
         self.commit(rows=b"one\ntwo\n", more=b"\0")
@@ -144,6 +144,57 @@ class History(Repository):
         self.assertEqual(len(problems), 2)
         for commit, problem in zip(commits, problems):
             self.assertIn(f"by the commit {commit}", problem)
+
+
+class GoldenHistory(Repository):
+    ROWS = '{"rows":[\n{"bytes":"01"}\n]}\n'
+
+    def setUp(self):
+        super().setUp()
+        self.crdt = self.root / "tests/data/crdt_golden.json"
+        self.wire = self.root / "tests/data/wire_golden.tsv"
+        self.crdt.write_text(self.ROWS)
+        self.wire.write_text("first\t1\t01\n")
+        self.commit()
+
+    def test_rows_may_be_added_with_the_comma_on_either_line(self):
+        self.wire.write_text("first\t1\t01\nfirst\t1\t02\n")
+        for added in (',\n{"bytes":"02"}', '\n,{"bytes":"03"}'):
+            self.crdt.write_text(self.crdt.read_text().replace("\n]", f"{added}\n]"))
+            self.assertEqual(self.rewritten(), [])
+            self.commit()
+            self.assertEqual(self.rewritten(), [])
+
+    def test_a_changed_row_is_reported_before_and_after_its_commit(self):
+        self.crdt.write_text(self.ROWS.replace('"01"}', '"02"},\n{"bytes":"03"}'))
+        self.wire.write_text("first\t1\t0102\n")
+        self.assertEqual(self.rewritten(), [self.crdt.name, self.wire.name])
+        self.commit()
+        self.assertEqual(self.rewritten(), [self.crdt.name, self.wire.name])
+
+    def test_a_removed_row_or_file_is_reported(self):
+        self.crdt.write_text('{"rows":[\n]}\n')
+        self.assertEqual(self.rewritten(), [self.crdt.name])
+        self.crdt.unlink()
+        self.wire.unlink()
+        self.commit()
+        self.assertEqual(self.rewritten(), [self.crdt.name, self.wire.name])
+
+    def test_rows_keep_their_order_since_the_last_one_has_the_current_bytes(self):
+        self.crdt.write_text('{"rows":[\n{"bytes":"01"},\n{"bytes":"02"}\n]}\n')
+        self.commit()
+        self.crdt.write_text('{"rows":[\n{"bytes":"02"},\n{"bytes":"01"}\n]}\n')
+        self.assertEqual(self.rewritten(), [self.crdt.name])
+
+    def test_only_the_repaired_commit_is_excused(self):
+        self.crdt.write_text(self.ROWS.replace("01", "02"))
+        self.commit()
+        repaired = subprocess.check_output(["git", "-C", self.root, "rev-parse", "HEAD"], text=True).strip()
+        self.enterContext(unittest.mock.patch("compat.REPAIRED_COMMIT", repaired))
+        self.assertEqual(self.rewritten(), [])
+        self.crdt.write_text(self.ROWS.replace("01", "03"))
+        self.commit()
+        self.assertEqual(self.rewritten(), [self.crdt.name])
 
 
 class CommandLine(Repository):
@@ -179,6 +230,15 @@ class CommandLine(Repository):
         self.write("include/coterie/box.hpp", "#include <cstddef>\nnamespace coterie { long size(); }")
         self.assertEqual(self.run_compat(), ["error: first: <coterie/box.hpp> changes size"])
         self.assertEqual(self.run_compat("--part", "names"), [])
+
+    def test_releases_share_one_reading_of_todays_headers(self):
+        self.git("tag", "second")
+        self.run_compat("--add", "second")
+        self.write("include/coterie/box.hpp", "namespace coterie { long size(); }")
+        reading = self.enterContext(unittest.mock.patch("compat.read_interface", wraps=compat.read_interface))
+        self.assertEqual(self.run_compat("--part", "types"),
+                         [f"error: {release}: <coterie/box.hpp> changes size" for release in ("first", "second")])
+        self.assertEqual(reading.call_count, 3)
 
     def test_the_full_check_finds_a_lost_include_and_compiles_the_examples(self):
         self.write("include/coterie/box.hpp", "namespace coterie { int size(); }")
