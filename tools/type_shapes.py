@@ -76,7 +76,8 @@ def class_shape(cursor: cindex.Cursor) -> Shape:
     while cursor.kind != Kind.TRANSLATION_UNIT:
         is_internal = is_internal or cursor.spelling == "detail" or cursor.access_specifier in HIDDEN
         if cursor.spelling not in ("", "coterie", "v0", "__cxx11", "_V2"):
-            path.insert(0, cursor.spelling)
+            # The spelling of a lambda's class has its file and line, which differ between two trees.
+            path.insert(0, "(lambda)" if cursor.spelling.startswith("(lambda at ") else cursor.spelling)
         cursor = cursor.semantic_parent
     return Shape(Form.INTERNAL if is_internal else Form.CLASS, "::".join(path), (), count)
 

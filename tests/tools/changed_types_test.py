@@ -79,6 +79,7 @@ BREAKS = [
 ]
 
 HARMLESS = [
+    ("place of a returned lambda", "inline auto f() { return [] {}; }", "inline", "\ninline"),
     ("moved enum", "enum class e : char { a };", "enum class e : char { a };",
      "namespace other { enum class e : char { a, b }; } using e = other::e;"),
     ("renamed parameter", "void f(int old);", "old", "young"),
