@@ -41,6 +41,20 @@ TEST_CASE("the high-water marks of each release load, and are stored as the same
     }
 }
 
+TEST_CASE("the checksummed mark of each release loads, and is stored as the same bytes") {
+    const sys_milliseconds stored(std::chrono::milliseconds(1'770'076'800'123));
+    const test::temporary_folder folder;
+    const adapt::file_mark mark(folder.path() / "mark", adapt::mark_format::checksummed);
+    REQUIRE(adapt::file_mark::create(mark.path()).has_value());
+    REQUIRE(mark.store(stored).has_value());
+    for (const auto& file : test::library::since_0_3("files/checksummed.mark")) {
+        CAPTURE(file);
+        CHECK(content_of(file).starts_with("v1 1770076800123 "));
+        CHECK(adapt::file_mark(file).load() == stored);
+        CHECK(content_of(mark.path()) == content_of(file));
+    }
+}
+
 TEST_CASE("a high-water mark of another form is refused and left as it is") {
     const test::temporary_folder folder;
     const std::string other = "v2 1770076800123\n";

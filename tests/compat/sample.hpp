@@ -45,8 +45,8 @@ sample encoded(const std::string& name, const std::string& begins_with, const T&
 
 /// A message, record or snapshot after the byte of its version, as a host sends or stores it.
 template <class T>
-sample in_version_2(const std::string& name, const std::string& begins_with, const T& value) {
-    constexpr std::uint8_t version = 2;
+sample in_version(std::uint8_t version, const std::string& name, const std::string& begins_with,
+                  const T& value) {
     std::vector<std::byte> bytes;
     writer w(bytes);
     w.version(version);
@@ -55,7 +55,12 @@ sample in_version_2(const std::string& name, const std::string& begins_with, con
         reader r(stored);
         return decode_version<T>(r) == value && r.finish();
     };
-    return {name, "02" + begins_with, bytes, is_read_from};
+    return {name, to_hex(encode(version)) + begins_with, bytes, is_read_from};
+}
+
+template <class T>
+sample in_version_2(const std::string& name, const std::string& begins_with, const T& value) {
+    return in_version(2, name, begins_with, value);
 }
 
 inline void write_samples(const std::filesystem::path& path, const std::vector<sample>& samples) {

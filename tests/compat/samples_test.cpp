@@ -16,26 +16,26 @@ using namespace coterie;
 using namespace coterie::test::library;
 
 TEST_CASE("structs and standard types have the bytes of each release") {
-    check_samples("fields.txt", field_samples());
+    check_samples(since_0_2("samples/fields.txt"), field_samples());
 }
 
 TEST_CASE("envelopes, maps of counters and parts of deltas have the bytes of each release") {
-    check_samples("crdt.txt", crdt_samples());
+    check_samples(since_0_2("samples/crdt.txt"), crdt_samples());
 }
 
 TEST_CASE("version 2 of the protocols has the bytes of each release") {
-    check_samples("raft.txt", raft_samples());
-    check_samples("shipping.txt", shipping_samples());
-    check_samples("store.txt", store_samples());
+    check_samples(since_0_2("samples/raft.txt"), raft_samples());
+    check_samples(since_0_2("samples/shipping.txt"), shipping_samples());
+    check_samples(since_0_2("samples/store.txt"), store_samples());
 }
 
 TEST_CASE("Raft's special values and a deletion in a transfer have the bytes of each release") {
-    check_samples("raft_values.txt", raft_value_samples());
-    check_samples("transfer.txt", transfer_samples());
+    check_samples(since_0_2("samples/raft_values.txt"), raft_value_samples());
+    check_samples(since_0_2("samples/transfer.txt"), transfer_samples());
 }
 
 TEST_CASE("a coordination store takes the change of limits of each release") {
-    check_samples("coordination.txt", coordination_samples());
+    check_samples(since_0_2("samples/coordination.txt"), coordination_samples());
     for (const auto& file : since_0_2("samples/coordination.txt")) {
         CAPTURE(file);
         coordination::keyspace keys;

@@ -75,6 +75,7 @@ public:
         hosted_ = add("ledger", std::move(node)).value();
     }
 
+    [[nodiscard]] hosted<replica>& shared() { return *hosted_; }
     [[nodiscard]] const replica& protocol() const { return hosted_->protocol(); }
     [[nodiscard]] std::vector<std::string> lines() const { return protocol().machine().lines(); }
     [[nodiscard]] bool leads() const { return protocol().log().leader() == name(); }

@@ -115,6 +115,24 @@ TEST_CASE("a new member installs the rows that the leader of each release has se
     }
 }
 
+TEST_CASE("since 0.3.0 a state has pages with checksums, also in its write-ahead log") {
+    for (const auto& folder : since_0_3("files/killed_state")) {
+        CAPTURE(folder);
+        // SQLite's header has the number of reserved bytes of a page, and the lowest byte of `user_version`.
+        const std::string file = content_of(folder / "state-1.sqlite");
+        CHECK(file.at(20) == 12);
+        CHECK(file.at(63) == 2);
+        const std::string value = "only in the log";
+        REQUIRE(!file.contains(value));
+        REQUIRE(content_of(folder / "state-1.sqlite-wal").contains("seal"));
+
+        const folder_copy copy(folder);
+        const auto state = adapt::sqlite_state::open(copy.path()).value();
+        CHECK(state.get("") == value);
+        CHECK(state.failure().empty());
+    }
+}
+
 TEST_CASE("a state on disk of a newer version is refused and not changed") {
     for (const auto& folder : since_0_2("state/closed/a/ledger.state")) {
         CAPTURE(folder);

@@ -129,10 +129,12 @@ TEST_CASE("today's build writes the bytes of the release, or the last ones of wi
     }
 }
 
-TEST_CASE("0.2.0 wrote the same values as ec43dc4, in its new versions") {
-    // The writer gave both releases the same inputs, so the earlier one confirms the values of the later one.
+TEST_CASE("0.2.0 and 0.3.0 wrote the same values as ec43dc4, in the new versions") {
+    // The writer gave all releases the same inputs, so the earlier one confirms the values of the later ones.
+    const std::string commit = GENERATE("b52dca7c", "2a987345");
+    CAPTURE(commit);
     const auto earlier = value_rows("ec43dc4");
-    const auto rows = value_rows("b52dca7c");
+    const auto rows = value_rows(commit);
     REQUIRE(rows.size() == earlier.size());
     for (const value_row& row : rows) {
         CAPTURE(row.line, row.type);
