@@ -6,6 +6,7 @@ Keys, values and replies are strings in which each character stands for one byte
 
 import asyncio
 import pathlib
+import subprocess
 import sys
 import time
 
@@ -62,6 +63,14 @@ async def eventually(attempt, what):
             last = error
         await asyncio.sleep(0.05)
     raise AssertionError(f"waited {PATIENCE} s in vain until {what}; the last result was {last!r}")
+
+
+async def run_kv(programs, *words):
+    """Runs a subcommand of kv that must succeed. The event loop goes on, since it carries the cluster's messages."""
+    done = await asyncio.to_thread(subprocess.run, [programs / "kv", *words], capture_output=True, text=True,
+                                   timeout=PATIENCE)
+    if done.returncode != 0:
+        raise AssertionError(f"kv {words[0]} ended with status {done.returncode}: {done.stderr}")
 
 
 class Cluster:
@@ -170,7 +179,7 @@ class Cluster:
         for key in keys:
             await eventually(lambda: are_equal(key), f"the replicas of {key!r} were equal")
 
-    async def coordinate(self, programs, *words, through=NAMES):
+    async def coordinate(self, programs, *words, through=None):
         """Runs `coordinate` on the cluster. Returns its exit status and its output."""
         process = await self.start_coordinate(programs, *words, through=through)
         try:
@@ -180,8 +189,8 @@ class Cluster:
                 process.kill()
         return process.returncode, output.decode().removesuffix("\n")
 
-    async def start_coordinate(self, programs, *words, through=NAMES):
-        servers = [(await self.status(name))["coordination"] for name in through]
+    async def start_coordinate(self, programs, *words, through=None):
+        servers = [(await self.status(name))["coordination"] for name in through or sorted(self.running)]
         return await asyncio.create_subprocess_exec(
             programs / "coordinate", "--raft", ",".join(servers), *words, stdin=asyncio.subprocess.PIPE,
             stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT)

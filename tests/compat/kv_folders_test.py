@@ -4,6 +4,7 @@
 import asyncio
 import contextlib
 import hashlib
+import itertools
 import json
 import pathlib
 import re
@@ -15,7 +16,7 @@ import tempfile
 import time
 import unittest
 
-from kv_cluster import NAMES, PATIENCE, Cluster, eventually
+from kv_cluster import NAMES, PATIENCE, Cluster, eventually, run_kv
 from kv_model import Model
 from kv_sqlite import query
 from release_build import RELEASES, TODAY
@@ -148,6 +149,29 @@ class ReleasedFolders(FolderTest):
             with self.subTest(release=path.parent.name):
                 await self.open_and_write_on("dynamo", path)
 
+    async def assert_restored(self, cluster):
+        expected = json.loads((cluster.folder / "expected.json").read_text())
+        self.assertEqual((cluster.data("a") / "restored-from").read_text(), f"{expected['cluster_id']}\n")
+        await cluster.start("a", TODAY)
+        await self.assert_values(cluster, "a", Model(expected["values"], expected["deadlines"]))
+        await self.assert_coordination(cluster, expected)
+
+    async def test_a_restored_folder(self):
+        for path in self.archives("backups"):
+            with self.subTest(release=path.parent.name):
+                async with self.unpacked("raft", path, names="a") as cluster:
+                    await self.assert_restored(cluster)
+
+    async def test_backups(self):
+        for path, file in itertools.product(self.archives("backups"), ("memory.backup", "disk.backup")):
+            with self.subTest(release=path.parent.name, file=file):
+                async with self.unpacked("raft", path, names="a") as cluster:
+                    data = cluster.data("a")
+                    shutil.rmtree(data)
+                    await run_kv(TODAY, "restore", cluster.folder / file, "--name", "a", "--store", data)
+                    self.assertEqual((data / "keys.state").exists(), file == "disk.backup")
+                    await self.assert_restored(cluster)
+
 
 def setup_of(data):
     """Returns the lines @setup of a node's address book, without the ports."""
@@ -155,7 +179,7 @@ def setup_of(data):
 
 
 class LaterFormats(FolderTest):
-    """The archives hold the formats that date from 0.2.0, and today's kv gives the small files their meaning."""
+    """The archives hold the formats from 0.2.0 on, and today's kv gives the small files their meaning."""
 
     async def test_the_rows_and_logs_of_a_state_on_disk(self):
         async with self.unpacked("raft", RELEASES / "b52dca7c/kv-raft-on-disk.tar.xz") as cluster:
@@ -173,6 +197,14 @@ class LaterFormats(FolderTest):
             (row,) = query(cluster.data("a") / "copies.sqlite", "SELECT value FROM mark")
             _, mark = struct.unpack("<IQ", row)
             self.assertGreater(mark, 2**62)
+
+    async def test_a_replica_of_0_3_0_has_a_ring_log_and_a_mark_with_flags(self):
+        async with self.unpacked("dynamo", RELEASES / "2a987345/kv-dynamo.tar.xz") as cluster:
+            self.assertTrue(list(cluster.data("a").glob("entries ring/*.log")))
+            (row,) = query(cluster.data("a") / "copies.sqlite", "SELECT value FROM mark")
+            _, mark = struct.unpack("<IQ", row)
+            # Bit 61 names the form, and bit 59 says that the store is complete.
+            self.assertEqual(mark >> 59, 0b101)
 
     async def test_a_folder_keeps_the_name_and_the_setup_of_its_cluster(self):
         for path in self.archives("raft-on-disk"):

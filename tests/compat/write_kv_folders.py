@@ -8,6 +8,9 @@ token, which the store chooses, come from its replies. An archive that exists is
 
 Since 0.2.0 there are two more. kv-raft-on-disk.tar.xz is of a cluster with a name and with --state-on-disk.
 kv-alone.tar.xz has the folder of a node that has founded a cluster alone.
+
+Since 0.3.0, kv-backups.tar.xz has memory.backup and disk.backup, from a node with its keys in memory and from one with
+them on disk. Its folder a.data is what kv restore has made of disk.backup.
 """
 
 import argparse
@@ -16,11 +19,12 @@ import functools
 import itertools
 import json
 import pathlib
+import shutil
 import subprocess
 import tarfile
 import tempfile
 
-from kv_cluster import NAMES, Cluster
+from kv_cluster import NAMES, Cluster, run_kv
 from kv_model import Model
 from kv_sqlite import query
 from release_build import RELEASES, build_release
@@ -72,6 +76,7 @@ class Author:
         self.model = Model()
         self.config = {}
         self.held_locks = []
+        self.token = None
 
     async def write(self, *commands):
         for command in commands:
@@ -102,6 +107,14 @@ class Author:
         holder.stdin.close()
         await holder.wait()
         self.held_locks.append(name)
+
+    async def take_token(self):
+        self.token = await self.coordinate("lock", "locks/free", "--", "printenv", "COORDINATE_TOKEN")
+
+    def save_expected(self, folder, **more):
+        expected = {"values": self.model.values, "deadlines": self.model.deadlines, "config": self.config,
+                    "held_locks": self.held_locks, "token": self.token, **more}
+        (folder / "expected.json").write_text(json.dumps(expected, indent=1))
 
     async def write_every_kind(self, prefix):
         await self.write(*commands_of_every_kind(self.cluster.engine, prefix))
@@ -162,17 +175,31 @@ async def write_folders(engine, programs, folder, options=()):
         # These changes are in the log, and the values that they replace are in the snapshot or the rows.
         await author.write(("DEL", "early/string:5"), ("SET", "early/string:6", "replaced"),
                            ("INCRBY", "early/counter", 7), ("SREM", "early/set", "red"))
-        token = None
         if engine == "raft":
-            token = await author.coordinate("lock", "locks/free", "--", "printenv", "COORDINATE_TOKEN")
+            await author.take_token()
         await author.settle()
         await cluster.stop("a")
         await cluster.kill("b", "c")
     for name in NAMES:
         check_coverage(engine, cluster.data(name))
-    expected = {"values": author.model.values, "deadlines": author.model.deadlines, "config": author.config,
-                "held_locks": author.held_locks, "token": token}
-    (folder / "expected.json").write_text(json.dumps(expected, indent=1))
+    author.save_expected(folder)
+
+
+async def write_backups(programs, folder):
+    async with Cluster("raft", folder) as cluster:
+        author = Author(cluster, programs)
+        await cluster.start(NAMES, programs)
+        await cluster.stop("c")
+        await cluster.start("c", programs, "--state-on-disk")
+        await author.settle()
+        await author.write_every_kind("early/")
+        await author.take_token()
+        for name, file in (("a", "memory.backup"), ("c", "disk.backup")):
+            await run_kv(programs, "backup", folder / file, "--from", name, "--at", cluster.running[name].clients)
+        author.save_expected(folder, cluster_id=(await cluster.status("a"))["cluster_id"])
+    for name in NAMES:
+        shutil.rmtree(cluster.data(name))
+    await run_kv(programs, "restore", folder / "disk.backup", "--name", "a", "--store", cluster.data("a"))
 
 
 async def write_lone_folder(programs, folder):
@@ -185,10 +212,13 @@ async def write_lone_folder(programs, folder):
 def writers_of(programs):
     """Returns the function that fills each archive of a release, by the name of the archive."""
     writers = {engine: functools.partial(write_folders, engine) for engine in ("raft", "dynamo")}
-    if "--state-on-disk" in subprocess.check_output([programs / "kv", "--help"], text=True):
+    usage = subprocess.check_output([programs / "kv", "--help"], text=True)
+    if "--state-on-disk" in usage:
         options = ("--state-on-disk", "--cluster", "orders")
         writers["raft-on-disk"] = functools.partial(write_folders, "raft", options=options)
         writers["alone"] = write_lone_folder
+    if "\n  backup " in usage:
+        writers["backups"] = write_backups
     return writers
 
 
