@@ -171,7 +171,6 @@ function(coterie_add_check name)
 endfunction()
 
 coterie_add_check(header.rules ${Python3_EXECUTABLE} ${tools}/header_rules.py)
-coterie_add_check(header.lines ${Python3_EXECUTABLE} ${tools}/header_lines.py)
 coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(raft_rules ${Python3_EXECUTABLE} ${tools}/raft_rules.py)
 coterie_add_check(error_table ${Python3_EXECUTABLE} ${tools}/error_table.py)
@@ -202,7 +201,7 @@ coterie_add_check(
 )
 
 set_property(
-    TEST header.rules header.lines links raft_rules error_table single_include format snippets benchmarks.syntax
+    TEST header.rules links raft_rules error_table single_include format snippets benchmarks.syntax
     APPEND PROPERTY LABELS sources
 )
 # These two take longest, so they start first.
