@@ -74,8 +74,9 @@ private:
         X509_gmtime_adj(X509_getm_notAfter(made.get()), request.last_day * day);
         X509_set_pubkey(made.get(), key);
         const auto* const name = reinterpret_cast<const unsigned char*>(request.name.c_str());
-        X509_NAME_add_entry_by_txt(X509_get_subject_name(made.get()), "CN", MBSTRING_UTF8, name, -1,
-                                   -1, 0);
+        const std::shared_ptr<X509_NAME> subject(X509_NAME_new(), X509_NAME_free);
+        X509_NAME_add_entry_by_txt(subject.get(), "CN", MBSTRING_UTF8, name, -1, -1, 0);
+        X509_set_subject_name(made.get(), subject.get());
         return made;
     }
 

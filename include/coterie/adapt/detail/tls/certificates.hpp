@@ -14,6 +14,7 @@
 #include <openssl/x509v3.h>
 
 #include <cstddef>
+#include <ctime>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -95,9 +96,10 @@ inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_op
     if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1)
         return refuse_tls_file(bad_certificate, files.certificate, "expected a PEM certificate");
     const X509* const own = SSL_CTX_get0_certificate(context);
-    if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0)
+    const std::time_t now = std::time(nullptr);
+    if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(own), now) <= 0)
         return refuse_tls_file(bad_certificate, files.certificate, "it has expired");
-    if (X509_cmp_current_time(X509_get0_notBefore(own)) > 0)
+    if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(own), now) > 0)
         return refuse_tls_file(bad_certificate, files.certificate, "it is not yet valid");
     if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1)
