@@ -33,55 +33,19 @@
 #endif
 
 #include <coterie/adapt/host_thread.hpp>
-#include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
-#include <coterie/core/text.hpp>
 
+#include "adapt/handled_node.hpp"
 #include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/tally.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
-#ifdef COTERIE_BOOST_ASIO
-namespace asio = boost::asio;
-#endif
+using namespace coterie::test::handles;
 
 namespace {
-
-using tally_handle = adapt::asio_handle<test::shared_tally>;
-using handle_texts = std::vector<std::string>;
-constexpr std::chrono::minutes ample(2);
-
-/// Returns a Raft node that leads by itself, or one that waits for a second voter in vain.
-test::shared_tally tally_node(bool is_alone) {
-    consensus::raft_identity identity{.name = "a", .first_voters = {"a"}};
-    if (!is_alone) identity.first_voters.emplace_back("b");
-    return test::shared_tally(identity);
-}
-
-adapt::asio_host_options options_in(const test::temporary_folder& folder) {
-    return {.name = "a", .listen = "127.0.0.1:0", .directory = folder.path()};
-}
-
-/// A host on an io_context of the test.
-struct handled_node {
-    explicit handled_node(bool is_alone)
-        : node(adapt::asio_host::open(io, options_in(folder)).value()),
-          shared(node->add("tally", tally_node(is_alone)).value()),
-          handle(node->handle(*shared)) {}
-
-    test::temporary_folder folder;
-    asio::io_context io;
-    std::unique_ptr<adapt::asio_host> node;
-    hosted<test::shared_tally>* shared;
-    tally_handle handle;
-};
-
-std::string text_of_call(const auto& result) {
-    return result.has_value() ? std::to_string(*result) : to_string(result.error());
-}
 
 std::uint64_t read_total(const test::tally& state) { return state.total; }
 

@@ -29,6 +29,7 @@
 #include <coterie/adapt/detail/asio/call_mailbox.hpp>
 #include <coterie/adapt/detail/asio/handle_call.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
+#include <coterie/adapt/detail/asio/timed_token.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/call_error.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
@@ -44,7 +45,8 @@ class basic_asio_host;
 ///
 /// It has the calls that `hosted<P>` has with a timeout, such as those of consensus::replicated_calls. Their last argument is
 /// a completion token for the signature `void(call_result<Value, Cause>)`. Each call completes exactly once, and never within
-/// the function that begins it. Asio's terminal and partial cancellation end it with `call_errc::cancelled`.
+/// the function that begins it. Asio's terminal and partial cancellation end it with `call_errc::cancelled`. So do
+/// `asio::cancel_after` and `asio::cancel_at`, which must be the outermost adapter of the token.
 ///
 /// A callback runs on its associated executor, or else on the host's strand. One without an executor that comes after the
 /// host has stopped runs on Asio's system executor, unless its caller is a thread of the host's io_context.
@@ -73,22 +75,32 @@ private:
     asio_handle(std::shared_ptr<detail::call_mailbox> mailbox, hosted<P>& target) noexcept
         : mailbox_(std::move(mailbox)), target_(&target) {}
 
+    template <class Call, detail::timed_token Token>
+    auto start_call(Call what, saturated_nanoseconds timeout, Token&& token,
+                    detail::cancel_time cancel = {}) const {
+        auto inner = detail::unwrap_timed_token(std::forward<Token>(token), cancel);
+        return start_call(std::move(what), timeout, std::move(inner), cancel);
+    }
+
     template <class Call, class Token>
-    auto start_call(Call what, saturated_nanoseconds timeout, Token&& token) const {
+    auto start_call(Call what, saturated_nanoseconds timeout, Token&& token,
+                    detail::cancel_time cancel = {}) const {
         // A coroutine's call begins only when it is awaited, and so does its timeout.
-        auto initiation = [self = *this, timeout](auto handler, Call begun) {
-            self.send(std::move(begun), timeout, std::move(handler));
+        auto initiation = [self = *this, timeout, cancel](auto handler, Call begun) {
+            self.send(std::move(begun), timeout, cancel, std::move(handler));
         };
         return asio::async_initiate<Token, void(typename Call::result)>(std::move(initiation),
                                                                         token, std::move(what));
     }
 
     template <class Call, class Handler>
-    void send(Call what, saturated_nanoseconds timeout, Handler handler) const {
+    void send(Call what, saturated_nanoseconds timeout, detail::cancel_time cancel,
+              Handler handler) const {
         auto slot = asio::get_associated_cancellation_slot(handler);
-        const steady_time deadline = saturating_add(boottime_clock::now(), timeout);
+        const steady_time begun = boottime_clock::now();
         auto mailed = std::make_shared<detail::handle_call<P, Call, Handler>>(
-            *mailbox_, target_, std::move(what), deadline, std::move(handler));
+            *mailbox_, target_, std::move(what), saturating_add(begun, timeout),
+            cancel.if_begun_at(begun), std::move(handler));
         if constexpr (requires { requires Call::can_undo; }) {
             mailed->undo = [self = *this](const typename Call::result& result) {
                 const auto undo = [value = *result](P& protocol, steady_time now, auto& out) {
@@ -106,10 +118,8 @@ private:
         std::shared_ptr<detail::call_mailbox> mailbox;
         std::weak_ptr<detail::mailed_call> mailed;
 
-        // Total cancellation promises that nothing has happened, which a request that was sent cannot promise.
         void operator()(asio::cancellation_type type) const {
-            using kind = asio::cancellation_type;
-            if ((type & (kind::terminal | kind::partial)) == kind::none) return;
+            if (!detail::ends_call(type)) return;
             if (const auto in_flight = mailed.lock()) mailbox->cancel(in_flight);
         }
     };

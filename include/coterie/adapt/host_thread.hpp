@@ -27,7 +27,7 @@
 #include <coterie/adapt/asio_handle.hpp>        // IWYU pragma: export
 #include <coterie/adapt/asio_host.hpp>          // IWYU pragma: export
 #include <coterie/adapt/asio_host_options.hpp>  // IWYU pragma: export
-#include <coterie/adapt/detail/asio/handle_call.hpp>
+#include <coterie/adapt/detail/asio/handler_executor.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/core/assert.hpp>

@@ -3,8 +3,8 @@
 
 // Joins a call object (core/detail/call_front.hpp) with an Asio completion handler. Private to adapt/asio_handle.hpp.
 
+#include <algorithm>
 #include <concepts>
-#include <cstdio>
 #include <future>
 #include <memory>
 #include <optional>
@@ -13,54 +13,45 @@
 #include <utility>
 
 #ifdef COTERIE_BOOST_ASIO
-#include <boost/asio/associated_executor.hpp>
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/system_executor.hpp>
 #else
-#include <asio/associated_executor.hpp>
 #include <asio/dispatch.hpp>
 #include <asio/executor_work_guard.hpp>
-#include <asio/post.hpp>
-#include <asio/system_executor.hpp>
 #endif
 
+#include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/detail/asio/call_mailbox.hpp>
+#include <coterie/adapt/detail/asio/handler_executor.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/call_front.hpp>
-#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/nothing.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-/// Reports the current exception where nobody can catch it.
-inline void print_exception() {
-    std::fprintf(stderr, "coterie: uncaught exception: %s\n",
-                 coterie::detail::current_exception_text().c_str());
-}
-
 template <class P, class Call, class Handler>
 class handle_call final : public mailed_call {
 public:
     handle_call(call_mailbox& mailbox, hosted<P>* target, Call call, steady_time deadline,
-                Handler handler)
+                steady_time cancel_at, Handler handler)
         : mailbox_(&mailbox),
           target_(target),
           call_(std::move(call)),
-          deadline_(deadline),
-          work_(asio::get_associated_executor(handler)),
+          deadline_(std::min(deadline, cancel_at)),
+          is_cancelled_at_deadline_(cancel_at < deadline),
+          work_(detail::executor_of(handler)),
           handler_(std::move(handler)) {}
 
     void begin(std::shared_ptr<mailed_call> self) override {
         self_ = std::move(self);
         const auto done = [this](result outcome) {
+            if (is_ended_by_token(outcome)) outcome.error().code = call_errc::cancelled;
             result_.emplace(std::move(outcome));
             mailbox_->finish(std::move(self_));
         };
@@ -71,7 +62,9 @@ public:
         result_.emplace(unexpect, typename Call::error{.code = code, .reason = reason});
     }
 
-    [[nodiscard]] bool has_executor() const noexcept override { return names_executor; }
+    [[nodiscard]] bool has_executor() const noexcept override {
+        return detail::is_own_executor(work_.get_executor());
+    }
 
     // The handler of `use_future` has no public name.
     [[nodiscard]] bool sets_future() const noexcept override {
@@ -81,19 +74,18 @@ public:
     }
 
     void dispatch(std::shared_ptr<mailed_call> self) override {
-        if constexpr (names_executor)
+        if (has_executor())
             asio::dispatch(work_.get_executor(), [this, self = std::move(self)] { complete(); });
         else
             complete();
     }
 
     void post(std::shared_ptr<mailed_call> self) override {
-        asio::post(work_.get_executor(), [this, self = std::move(self)] {
-            if constexpr (names_executor)
-                complete();
-            else  // The system executor would end the process, and no host is left to take the exception.
-                coterie::detail::try_catch([this] { complete(); }, print_exception);
-        });
+        auto run = [this, self = std::move(self)] { complete(); };
+        if (has_executor())
+            detail::post_to(work_.get_executor(), std::move(run));
+        else
+            detail::post_to_system(std::move(run));
     }
 
     /// Gives back what a successful result holds, if its caller has cancelled meanwhile. Most calls need none.
@@ -101,8 +93,13 @@ public:
 
 private:
     using result = typename Call::result;
-    using executor = asio::associated_executor_t<Handler>;
-    static constexpr bool names_executor = !std::is_same_v<executor, asio::system_executor>;
+    using executor = handler_executor<Handler>;
+
+    // A protocol can also time out by a limit of its own, before the deadline.
+    [[nodiscard]] bool is_ended_by_token(const result& outcome) const {
+        return is_cancelled_at_deadline_ && !outcome.has_value() &&
+               outcome.error().code == call_errc::timed_out && boottime_clock::now() >= deadline_;
+    }
 
     // This is the last moment to see a cancellation. Asio's `||` would drop a result that comes after one.
     void complete() {
@@ -120,6 +117,7 @@ private:
     hosted<P>* target_;
     Call call_;
     steady_time deadline_;
+    bool is_cancelled_at_deadline_;
     asio::executor_work_guard<executor> work_;  // The handler's io_context keeps running meanwhile.
     Handler handler_;
     std::optional<result> result_;

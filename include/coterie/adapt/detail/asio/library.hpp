@@ -6,10 +6,14 @@
 
 #ifdef COTERIE_BOOST_ASIO
 #include <boost/asio/error.hpp>  // IWYU pragma: export
+#include <boost/asio/version.hpp>
 #include <boost/system/error_code.hpp>
+#define COTERIE_DETAIL_ASIO_VERSION BOOST_ASIO_VERSION
 #else
 #include <asio/error.hpp>  // IWYU pragma: export
 #include <asio/error_code.hpp>
+#include <asio/version.hpp>  // IWYU pragma: keep
+#define COTERIE_DETAIL_ASIO_VERSION ASIO_VERSION
 #endif
 
 #include <coterie/core/detail/platform.hpp>  // IWYU pragma: keep
