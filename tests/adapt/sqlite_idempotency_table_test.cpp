@@ -22,6 +22,7 @@
 
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/fields.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/retry/idempotency_table.hpp>
@@ -31,6 +32,7 @@
 #include "support/data.hpp"
 #include "support/has_substring.hpp"
 #include "support/seed.hpp"
+#include "support/struct_kinds.hpp"
 #include "support/temporary_folder.hpp"
 
 using namespace coterie;
@@ -385,4 +387,40 @@ TEST_CASE("threads: of many retries at once, one runs the work", "[concurrent]")
     for (std::thread& t : threads) t.join();
     CHECK(runs == keys);
     for (const std::vector<int>& mine : responses) CHECK(mine == responses[0]);
+}
+
+TEST_CASE("a retry gets its response after the defaults of its request have become constant") {
+    namespace kinds = test::struct_kinds;
+    const auto check_retry = [](const auto& request, auto retried) {
+        service s;
+        const auto again = [] { return std::string("ran again"); };
+        REQUIRE(s.calls->run("key", request, [] { return std::string("paid"); }).has_value());
+        s.reopen();
+        CHECK(s.calls->run("key", retried, again).value_or("refused") == "paid");
+        retried.amount = 0;
+        CHECK(s.calls->run("key", retried, again).error().code == sqlite_call_errc::mismatch);
+    };
+    check_retry(kinds::with_constructor(), kinds::aggregate());
+    check_retry(kinds::with_list(), kinds::declared_constant());
+    // The first has the bytes that 0.3.0 wrote for the second, on each compiler.
+    check_retry(kinds::declared_constant(), kinds::aggregate());
+}
+
+namespace {
+
+/// A request in a process whose settings give this fee.
+template <int Setting>
+struct with_fee {
+    with_fee() : fee(Setting) {}
+    int fee;
+    COTERIE_FIELDS(fee)
+};
+
+}  // namespace
+
+TEST_CASE("a request with another computed default is no retry") {
+    service s;
+    const auto work = [] { return std::string("paid"); };
+    REQUIRE(s.calls->run("key", with_fee<0>(), work).has_value());
+    CHECK(s.calls->run("key", with_fee<5>(), work).error().code == sqlite_call_errc::mismatch);
 }

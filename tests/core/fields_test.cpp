@@ -5,6 +5,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/constant_default.hpp>
+#include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
@@ -41,6 +42,7 @@
 
 #include "core/bytes.hpp"
 #include "support/allocation_counter.hpp"
+#include "support/as_written.hpp"
 #include "support/awkward_types.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
@@ -59,7 +61,9 @@ using coterie::test::to_hex;
 
 namespace {
 
+// Without the declaration, g++ 11 and clang 16 would write the defaults.
 struct order {
+    static constexpr bool has_constant_defaults = true;
     std::string item = "tea";
     std::uint32_t amount = 1;
     COTERIE_FIELDS(item, amount)
@@ -68,6 +72,7 @@ struct order {
 
 // This is `order` in a later version of the program.
 struct later_order {
+    static constexpr bool has_constant_defaults = true;
     std::string item = "tea";
     std::uint32_t amount = 1;
     std::int32_t priority = 5;
@@ -99,6 +104,13 @@ struct everything {
     bool operator==(const everything&) const = default;
 };
 
+using written_order = coterie::test::as_written<std::string, std::uint32_t>;
+using written_everything = coterie::test::as_written<
+    std::map<std::string, written_order>, std::set<colour>, std::list<double>, std::deque<char>,
+    std::forward_list<level>, std::unordered_map<int, float>,
+    std::vector<std::variant<std::monostate, written_order, int>>,
+    std::tuple<bool, std::optional<written_order>>, std::chrono::sys_seconds>;
+
 everything sample() {
     return {.orders = {{"a", {.item = "x", .amount = 2}}, {"b", {}}},
             .colours = {colour::green, colour::red},
@@ -120,8 +132,9 @@ struct unticketed {
     std::string name;
 };
 
+template <class Name>
 struct ticketed {
-    std::string name;
+    Name name;
     int ticket = next_ticket();
     COTERIE_FIELDS(name, ticket)
 };
@@ -233,6 +246,7 @@ TEST_CASE("fields: a struct is a count and its fields, without trailing defaults
     CHECK_BYTES("01 0161", order{.item = "a"});
     CHECK_BYTES("00", order{});
     CHECK_BYTES("00", no_fields{});
+    CHECK(decode<order>(from_hex("02 0161 01")).value() == order{.item = "a"});
 
     stack<int> numbers;
     numbers.push_back(1);
@@ -461,7 +475,6 @@ TEST_CASE("fields: types that would lose data have no codec") {
 
 TEST_CASE("fields: bad bytes give the reason and the offset") {
     CHECK(error_of<order>("02 0161") == "input ends inside a value at byte 3");
-    CHECK(error_of<order>("02 0161 01") == "invalid value at byte 3");
     CHECK(error_of<order>("02 0161 8080808010") == "integer out of range at byte 3");
     CHECK(error_of<std::set<int>>("02 04 02") == "invalid value at byte 2");
     CHECK(error_of<std::set<int>>("02 02 02") == "invalid value at byte 2");
@@ -488,7 +501,15 @@ TEST_CASE("fields: a truncated encoding is refused, and a changed one is refused
     const auto try_input = [&](const std::vector<std::byte>& input) {
         const auto x = decode<everything>(input);
         if (x.has_value()) ++accepted;
-        if (x.has_value() ? encode(*x) != input : x.error().offset > input.size())
+        const auto model = decode<written_everything>(input);
+        if (model.has_value() != x.has_value()) FAIL(to_hex(input));
+        if (!x.has_value()) {
+            if (x.error().offset > input.size()) FAIL(to_hex(input));
+            return;
+        }
+        // The input may be longer than the value's own bytes, but only by trailing defaults.
+        const auto again = encode(*x);
+        if (encode(*model) != input || (again != input && again.size() >= input.size()))
             FAIL(to_hex(input));
     };
     for (std::size_t at = 0; at < bytes.size(); ++at) {
@@ -552,15 +573,30 @@ TEST_CASE("fields: decoding keeps to the memory limit") {
 
 #endif
 
-TEST_CASE("a compiler with constant strings takes no computed default beside one for a constant") {
-    // As in the codec, each type is constructed before the compiler is asked about it.
-    const ticketed first;
-    CHECK(first.name == unticketed().name);
-    CHECK(coterie::detail::constant_by_default<ticketed> ==
-          !coterie::detail::has_constant_default<unticketed>);
+TEMPLATE_TEST_CASE("no compiler takes a computed default for a constant", "", std::string,
+                   std::vector<int>, (std::variant<std::string, int>)) {
+    // As in the codec, the type is constructed before the compiler is asked about it.
+    ticketed<TestType> sent;
+    STATIC_REQUIRE_FALSE(coterie::detail::constant_by_default<ticketed<TestType>>);
+    // A compiler that sees the computed default refuses the struct: see must_fail/fields_changing_default.cpp.
+    if constexpr (!coterie::detail::has_constant_default<TestType>) {
+        // The codec draws this ticket for its own copy of the defaults.
+        sent.ticket += 1;
+        CHECK(decode<ticketed<TestType>>(encode(sent)).value().ticket == sent.ticket);
+    }
 }
 
-TEST_CASE("every compiler omits the same defaults") {
+TEST_CASE(
+    "a default beside a string is omitted if it is zero, or if the compiler has constant strings") {
+    CHECK(unticketed().name.empty());
+    const bool has_constant_strings = coterie::detail::has_constant_default<unticketed>;
+    CHECK(to_hex(encode(counted<std::string>())) == (has_constant_strings ? "00" : "020001"));
+    CHECK(to_hex(encode(signed_order())) == "00");
+    CHECK(to_hex(encode(counted<int>())) == "00");
+}
+
+TEST_CASE("every compiler omits the same defaults from a digest") {
+    const coterie::detail::digest_encoding scope;
     const auto bytes = [](const auto& x) { return to_hex(coterie::encode(x)); };
     CHECK(bytes(counted<std::string>()) == "00");
     CHECK(bytes(counted<std::vector<int>>()) == "00");

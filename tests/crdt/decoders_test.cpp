@@ -228,6 +228,12 @@ TEST_CASE("bytes that decode are canonical, also where a part of them is damaged
             CAPTURE(x.type, round);
             // A record of version 0 is one of an earlier release, and is written again as version 1.
             if (x.type == "call_record" && bytes[0] == std::byte{0}) bytes[0] = std::byte{1};
+            // A struct may have trailing fields that are empty, and so consist of zeros. They are not written again.
+            if (x.type == "struct" && bytes[0] > again->front()) {
+                bytes[0] = again->front();
+                while (bytes.size() > again->size() && bytes.back() == std::byte{0})
+                    bytes.pop_back();
+            }
             REQUIRE(*again == bytes);
         }
         CAPTURE(x.type);

@@ -19,6 +19,7 @@
 #include <coterie/core/fields.hpp>
 #include <coterie/core/hash_key.hpp>
 
+#include "../support/as_written.hpp"
 #include "decoded.hpp"
 
 namespace {
@@ -45,9 +46,23 @@ struct invoice {
     COTERIE_FIELDS(lines, notes, weights, numbers, flags, digits)
 };
 
+using written_line = coterie::test::as_written<std::string, unit, decltype(line::extra)>;
+using written_invoice =
+    coterie::test::as_written<std::vector<written_line>, decltype(invoice::notes),
+                              decltype(invoice::weights), decltype(invoice::numbers),
+                              decltype(invoice::flags), decltype(invoice::digits)>;
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    fuzz::decoded<invoice>(std::as_bytes(std::span(data, size)));
+    const auto input = std::as_bytes(std::span(data, size));
+    const auto value = coterie::decode<invoice>(input);
+    if (!value.has_value()) {
+        fuzz::demand(value.error().offset <= input.size());
+        return 0;
+    }
+    // The input is canonical but for trailing defaults, and the value's own bytes are canonical.
+    fuzz::demand(fuzz::decoded<written_invoice>(input).has_value());
+    fuzz::demand(fuzz::decoded<invoice>(coterie::encode(*value)).has_value());
     return 0;
 }

@@ -31,6 +31,7 @@
 #include <coterie/adapt/sqlite_call_error.hpp>  // IWYU pragma: export
 #include <coterie/adapt/sqlite_rows.hpp>        // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/text.hpp>
@@ -94,6 +95,20 @@ std::uint64_t request_fingerprint(const Request& request) {
     }
 }
 
+/// Returns whether an earlier build of the program gave this request the stored fingerprint.
+///
+/// That build may have written defaults that this one knows to be constant. And 0.3.0 omitted those that it only assumed to be.
+/// The key's form is not tried, because it omits computed defaults, and so could take another request for this one.
+template <class Request>
+bool had_fingerprint(const Request& request, std::uint64_t stored) {
+    using enum coterie::detail::struct_form;
+    for (const auto form : {cautious, digest}) {
+        const coterie::detail::scoped_value scope(coterie::detail::current_struct_form, form);
+        if (detail::request_fingerprint(request) == stored) return true;
+    }
+    return false;
+}
+
 }  // namespace detail
 
 /// Runs the work of each idempotency key once, and keeps its response in a file.
@@ -130,7 +145,10 @@ public:
         using result = expected<value, sqlite_call_error>;
 
         std::string own_key(key);  // The work may change what `key` refers to.
-        auto claim = shared_->begin(own_key, detail::request_fingerprint(request));
+        const auto had_fingerprint = [&request](std::uint64_t stored) {
+            return detail::had_fingerprint(request, stored);
+        };
+        auto claim = shared_->begin(own_key, detail::request_fingerprint(request), had_fingerprint);
         if (!claim.has_value()) return result(unexpect, std::move(claim.error()));
         if (claim->response) return replay<result>(*claim->response);
 
@@ -153,9 +171,9 @@ private:
               clock(std::forward<Clock>(given)),
               opened(clock.now()) {}
 
-        auto begin(std::string_view key, std::uint64_t fingerprint) {
+        auto begin(std::string_view key, std::uint64_t fingerprint, const auto& had_fingerprint) {
             const std::scoped_lock locked(mutex);
-            return claims.begin(key, fingerprint, clock.now() - opened);
+            return claims.begin(key, fingerprint, had_fingerprint, clock.now() - opened);
         }
 
         std::mutex mutex;

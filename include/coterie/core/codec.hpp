@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/core/decode_error.hpp>
+#include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/detail/layout_search.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/wire_word.hpp>
@@ -122,7 +123,14 @@ struct encoding {
     {
         return coterie::encode(x);
     }
-    static int compare(const T& a, const T& b) { return compare_bytes(of(a), of(b)); }
+    /// Returns the bytes by which replicas compare the value.
+    static std::vector<std::byte> for_digest(const T& x) {
+        const digest_encoding scope;
+        return of(x);
+    }
+    static int compare(const T& a, const T& b) {
+        return compare_bytes(for_digest(a), for_digest(b));
+    }
 };
 
 /// A type that is a fixed array of bytes, some of which may be invalid.

@@ -16,7 +16,8 @@
 //
 // A default may be computed, such as the time, and the reader would then compute another one. So a field is omitted
 // only if its default is zero or empty, or if the struct can be constructed at compile time. A struct can also say
-// which it has, by `static constexpr bool has_constant_defaults`. See docs/serialization.md.
+// which it has, by `static constexpr bool has_constant_defaults`. A reader accepts a trailing default whether or not it
+// was written. See docs/serialization.md.
 //
 // This header also adds codecs for enums, char, float, double, std::chrono durations and time points, std::tuple,
 // std::variant and the standard containers. Any specialisation of `codec` takes precedence over them.

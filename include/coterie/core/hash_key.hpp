@@ -338,7 +338,7 @@ void absorb_std_hash(word_hash& h, const hash_key& key, const T& x) {
     if constexpr (has_hashable_parts<T>) {
         if (is_in_std_hash<T>) return absorb_parts<hashed_by::equality>(h, key, x);
     }
-    const scoped_flag inside(is_in_std_hash<T>, true);
+    const scoped_value inside(is_in_std_hash<T>, true);
     const hash_key_scope scope(key);
     h.absorb(std::hash<T>()(x));
 }

@@ -79,7 +79,8 @@ public:
     [[nodiscard]] static bool is_deleted() noexcept { return false; }
     [[nodiscard]] causality::hybrid_timestamp changed() const noexcept { return changed_; }
     [[nodiscard]] std::uint64_t fingerprint(const hash_key& key) const {
-        return changed_ == causality::hybrid_timestamp() ? 0 : hash_of(key, encode(*this));
+        if (changed_ == causality::hybrid_timestamp()) return 0;
+        return hash_of(key, coterie::detail::encoding<lattice_value>::for_digest(*this));
     }
 
     friend bool operator<=(const lattice_value& a, const lattice_value& b) {

@@ -77,7 +77,8 @@ public:
     }
     [[nodiscard]] causality::hybrid_timestamp changed() const noexcept { return changed_; }
     [[nodiscard]] std::uint64_t fingerprint(const hash_key& key) const {
-        return changed_ == causality::hybrid_timestamp() ? 0 : hash_of(key, encode(*this));
+        if (changed_ == causality::hybrid_timestamp()) return 0;
+        return hash_of(key, coterie::detail::encoding<siblings>::for_digest(*this));
     }
 
     friend bool operator<=(const siblings& a, const siblings& b) {

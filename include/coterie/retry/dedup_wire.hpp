@@ -56,7 +56,7 @@ struct coterie::codec<coterie::retry::dedup_snapshot<Key>> {
             keys.push_back(r.read_since(begin));
         }
         if (detail::is_named_6e15778(r)) return r.result(std::move(x));
-        // Equal keys are equal bytes.
+        // One writer gives equal keys equal bytes.
         std::sort(keys.begin(), keys.end(), is_less);
         const auto is_equal = [](key_bytes a, key_bytes b) { return !is_less(a, b); };
         if (r.ok() && std::adjacent_find(keys.begin(), keys.end(), is_equal) != keys.end()) {

@@ -214,11 +214,12 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
             (void)r.count_memory(i == 0 ? 4 : 1, sizeof(entry) + 6 * sizeof(void*));
             auto p = r.value<Partition>();
             const std::uint64_t next = r.varint();
-            if (r.ok() &&
-                (next == 0 || (before != nullptr && !detail::is_less_value(*before, p)))) {
-                (void)r.fail(decode_errc::invalid_value);
-            }
-            if (r.ok()) before = &x.next_.emplace(std::move(p), next).first->first;
+            if (!r.ok()) break;
+            const bool is_in_order = before == nullptr || detail::is_less_value(*before, p) ||
+                                     detail::may_be_stored_before(*before, p);
+            const auto [added, is_new] = x.next_.emplace(std::move(p), next);
+            if (next == 0 || !is_in_order || !is_new) (void)r.fail(decode_errc::invalid_value);
+            before = &added->first;
         }
         return r.result(std::move(x));
     }

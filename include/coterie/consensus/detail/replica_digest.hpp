@@ -89,7 +89,8 @@ private:
             digest_ = std::as_const(r.machine_).state_digest();
         } else if constexpr (encodable<decltype(r.machine_)>) {
             form_ = digest_form::encoding;
-            digest_ = state_hash(encode(r.machine_));
+            digest_ =
+                state_hash(coterie::detail::encoding<decltype(r.machine_)>::for_digest(r.machine_));
         }
     }
 

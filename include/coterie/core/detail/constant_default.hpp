@@ -3,8 +3,9 @@
 
 // Whether the default value of a type is a constant. The bytes of a struct with COTERIE_FIELDS depend on it.
 //
-// With libstdc++, g++ 11 and clang 16 cannot make a std::string at compile time. They would write a field that newer
-// compilers omit, and programs from those would refuse the bytes. So there the types of the fields decide.
+// With libstdc++, g++ 11 and clang 16 cannot make a std::string at compile time. They can only assume from the types of
+// the fields what a newer compiler would find. Digests follow that assumption, so that replicas from different compilers
+// agree. A stored value never does, because a wrong assumption would replace a field by the reader's default.
 
 #include <cstddef>
 #include <optional>
@@ -24,6 +25,8 @@ concept has_constant_default = requires { typename std::bool_constant<((void)T()
 
 template <class T>
 concept constant_by_default = has_constant_default<T>;
+template <class T>
+concept assumed_constant_by_default = false;
 
 #else
 
@@ -105,7 +108,9 @@ consteval bool is_constant_elsewhere() {
 }
 
 template <class T>
-concept constant_by_default = has_constant_default<T> || is_constant_elsewhere<T>();
+concept constant_by_default = has_constant_default<T> || makes_constant_default<T>;
+template <class T>
+concept assumed_constant_by_default = is_constant_elsewhere<T>();
 
 #endif
 

@@ -3,8 +3,10 @@
 
 // The codec of a struct with COTERIE_FIELDS. core/fields.hpp describes it, and includes this header.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <type_traits>
 #include <utility>
@@ -24,6 +26,7 @@ concept describes_its_defaults = requires { T::has_constant_defaults; };
 /// What is known of the default values of a struct.
 enum class defaults_are : std::uint8_t {
     constant,
+    assumed_constant,
     unknown,
     computed
 };
@@ -32,43 +35,52 @@ template <class T>
 consteval defaults_are kind_of_defaults() {
     if constexpr (describes_its_defaults<T>) {
         return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
+    } else if constexpr (constant_by_default<T>) {
+        return defaults_are::constant;
     } else {
-        return constant_by_default<T> ? defaults_are::constant : defaults_are::unknown;
+        return assumed_constant_by_default<T> ? defaults_are::assumed_constant
+                                              : defaults_are::unknown;
     }
+}
+
+/// Returns whether a writer omits a trailing field that has its default value.
+constexpr bool omits_default(struct_form form, defaults_are kind, bool is_zero) noexcept {
+    if (kind == defaults_are::computed) return false;
+    // Most structs with a std::map or a constructor have only zero defaults, and keep the bytes of 0.2.0.
+    if (is_zero) return true;
+    if (kind == defaults_are::constant) return form >= struct_form::value;
+    if (kind == defaults_are::assumed_constant) return form >= struct_form::digest;
+    return form == struct_form::key;
 }
 
 /// The default value of one field.
 class field_default {
 public:
     template <class Field>
-    field_default(const Field& x, defaults_are kind)
-        : bytes_(bytes_of(x, false)),
-          bytes_in_key_(bytes_of(x, true)),
-          // Most structs with a std::map or a constructor have only zero defaults, and keep the bytes of 0.2.0.
-          is_constant_(kind == defaults_are::constant ||
-                       (kind == defaults_are::unknown && is_zero(bytes_))),
-          is_computed_(kind == defaults_are::computed) {
-        reader r(bytes_);
+    field_default(const Field& x, defaults_are kind) {
+        for (std::size_t i = 0; i < struct_forms; ++i) {
+            const auto form = static_cast<struct_form>(i);
+            std::vector<std::byte> bytes = bytes_of(x, form);
+            if (omits_default(form, kind, is_zero(bytes))) omitted_[i] = std::move(bytes);
+        }
+        const std::vector<std::byte> bytes = bytes_of(x, struct_form::value);
+        reader r(bytes);
         (void)r.read<Field>();
         memory_ = r.limits().max_memory - wire_access::memory_left(r);
     }
 
-    /// Returns whether the bytes are those of the default, and every process has that default.
-    [[nodiscard]] bool is_implied(std::span<const std::byte> field) const noexcept {
-        return is_constant_ && compare_bytes(bytes_, field) == 0;
-    }
     /// Returns whether a writer omits the field, if nothing follows it.
     [[nodiscard]] bool is_omitted(std::span<const std::byte> field) const noexcept {
-        if (is_encoding_key) return !is_computed_ && compare_bytes(bytes_in_key_, field) == 0;
-        return is_implied(field);
+        const auto& omitted = omitted_[static_cast<std::size_t>(current_struct_form)];
+        return omitted.has_value() && compare_bytes(*omitted, field) == 0;
     }
     /// Returns the memory that a decoder counts for the default.
     [[nodiscard]] std::size_t memory() const noexcept { return memory_; }
 
 private:
     template <class Field>
-    static std::vector<std::byte> bytes_of(const Field& x, bool is_in_key) {
-        const key_encoding scope(is_in_key);
+    static std::vector<std::byte> bytes_of(const Field& x, struct_form form) {
+        const scoped_value scope(current_struct_form, form);
         std::vector<std::byte> bytes;
         bytes.reserve(16);  // Without it, g++ 12 wrongly warns of a null pointer.
         writer w(bytes);
@@ -82,10 +94,8 @@ private:
         return bits == std::byte{0};
     }
 
-    std::vector<std::byte> bytes_;
-    std::vector<std::byte> bytes_in_key_;
-    bool is_constant_;
-    bool is_computed_;
+    // The bytes of the default differ between the forms if the field holds a struct.
+    std::array<std::optional<std::vector<std::byte>>, struct_forms> omitted_;
     std::size_t memory_ = 0;
 };
 
@@ -116,6 +126,8 @@ private:
 };
 
 /// Reads the fields that are present, and leaves the others at their default value.
+///
+/// It accepts a trailing default that this program would omit. The writer may have had another compiler or declaration.
 class field_reader {
 public:
     field_reader(reader& r, const field_default* defaults, std::size_t known) noexcept
@@ -129,13 +141,8 @@ public:
             r_->count_memory(1, unset.memory());
             return;
         }
-        const std::size_t begin = r_->offset();
         auto value = r_->read<Field>();
-        if (!value.has_value()) return;
-        x = *std::move(value);
-        // The writer would have omitted this field, and a value has only one encoding.
-        if (read_ == present_ && unset.is_implied(r_->read_since(begin)))
-            (void)r_->fail(decode_errc::invalid_value);
+        if (value.has_value()) x = *std::move(value);
     }
 
 private:

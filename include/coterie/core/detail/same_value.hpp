@@ -67,4 +67,13 @@ template <class T>
     return a < b;
 }
 
+/// Returns whether another program may have stored `a` before `b`, although `is_less_value` says otherwise.
+template <class T>
+[[nodiscard]] constexpr bool may_be_stored_before(const T& a, const T& b) {
+    // Earlier releases sorted by `<` alone, which can put a value with a NaN after others.
+    if (a < b) return true;
+    // These are sorted by their encodings, and the encoding of a struct depends on how it is declared.
+    return detail::has_nan(a) && detail::has_nan(b);
+}
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

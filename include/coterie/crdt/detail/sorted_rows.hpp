@@ -130,8 +130,8 @@ public:
             append(std::move(x));
             return true;
         }
-        // Earlier releases sorted by `<` alone, which can put a key with a NaN after others.
-        return KeyOf()(back()) < KeyOf()(x) && insert(std::move(x));
+        return coterie::detail::may_be_stored_before(KeyOf()(back()), KeyOf()(x)) &&
+               insert(std::move(x));
     }
     /// Makes room for so many rows to be appended, or for the first chunk of them.
     void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }

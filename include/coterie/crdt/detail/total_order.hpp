@@ -157,7 +157,8 @@ constexpr bool check_time_order() {
 template <class T>
 constexpr bool loses_tie(const T& a, const T& b) {
     if constexpr (requires { requires order_kind_of<T>() == order_kind::partial&& encodable<T>; }) {
-        return coterie::encode(a) < coterie::encode(b);
+        if (std::is_constant_evaluated()) return coterie::encode(a) < coterie::encode(b);
+        return coterie::detail::encoding<T>::compare(a, b) < 0;
     } else {
         static_assert(check_order<T>());
         return coterie::detail::is_less_value(a, b);

@@ -19,6 +19,7 @@
 #include <coterie/adapt/detail/sqlite/call_file.hpp>
 #include <coterie/adapt/sqlite_call_error.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
@@ -45,7 +46,9 @@ public:
     // Each of these responses was reported as not stored already.
     ~call_claims() { [[maybe_unused]] const auto stored = store_responses(); }
 
+    /// `had_fingerprint` tells whether another fingerprint in the file is that of the same request.
     expected<claim, sqlite_call_error> begin(std::string_view key, std::uint64_t fingerprint,
+                                             callback<bool(std::uint64_t)> had_fingerprint,
                                              std::chrono::nanoseconds uptime) {
         if (key.empty() || key.size() > max_key_bytes) return fail(sqlite_call_errc::bad_key);
         const auto is_stored = store_responses();
@@ -62,6 +65,8 @@ public:
         const steady_time now = time_at(uptime);
         const bool is_remembered = earlier.has_value() && now < earlier->until;
         if (is_remembered) {
+            if (earlier->fingerprint != fingerprint && had_fingerprint(earlier->fingerprint))
+                earlier->fingerprint = fingerprint;
             const auto verdict = retry::detail::verdict_of(*earlier, fingerprint, false);
             if (verdict == retry::claim_verdict::mismatch) return fail(sqlite_call_errc::mismatch);
             if (verdict == retry::claim_verdict::replay) return claim{std::move(earlier->result)};

@@ -56,6 +56,7 @@ template <class Identity, class Key>
 template <class Key>
 [[nodiscard]] std::uint64_t hash_with_key(const hash_key& secret, const Key& key,
                                           std::uint64_t fingerprint) {
+    const coterie::detail::digest_encoding scope;
     if constexpr (!coterie::detail::has_portable_hash<Key> && encodable<Key>)
         return hash_of(secret, encode(key), fingerprint);
     else
