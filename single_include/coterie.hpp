@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 //
-// coterie 0.3.0: the headers in one file, for Compiler Explorer and quick trials.
+// coterie 0.4.0: the headers in one file, for Compiler Explorer and quick trials.
 // python3 tools/amalgamate.py makes this file from include/coterie. Do not edit it.
 //
 // It holds what <coterie/coterie.hpp> holds. Define a macro before the include to get another room:
@@ -40,8 +40,8 @@
 
 #if !defined(COTERIE_SINGLE_INCLUDE_ONLY) && __has_include(<coterie/coterie.hpp>)
 #include <coterie/coterie.hpp>
-#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 3 || COTERIE_VERSION_PATCH != 0
-#error "The single header is coterie 0.3.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
+#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 4 || COTERIE_VERSION_PATCH != 0
+#error "The single header is coterie 0.4.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
 #endif
 #ifdef COTERIE_WITH_CHECK
 #include <coterie/check.hpp>
@@ -2500,6 +2500,46 @@ namespace detail {
 
 }
 
+// <coterie/core/detail/key_encoding.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+enum class struct_form : std::uint8_t {
+    cautious,
+    value,
+    digest,
+    key
+};
+inline constexpr std::size_t struct_forms = static_cast<std::size_t>(struct_form::key) + 1;
+
+COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local struct_form current_struct_form =
+    struct_form::value;
+
+template <class T>
+class scoped_value {
+public:
+    scoped_value(T& variable, T value) noexcept
+        : variable_(&variable), before_(std::exchange(variable, value)) {}
+    scoped_value(const scoped_value&) = delete;
+    scoped_value& operator=(const scoped_value&) = delete;
+    ~scoped_value() { *variable_ = before_; }
+
+private:
+    T* variable_;
+    T before_;
+};
+
+struct key_encoding : scoped_value<struct_form> {
+    key_encoding() noexcept : scoped_value(current_struct_form, struct_form::key) {}
+};
+
+struct digest_encoding : scoped_value<struct_form> {
+    digest_encoding() noexcept : scoped_value(current_struct_form, current_struct_form) {
+        if (current_struct_form == struct_form::value) current_struct_form = struct_form::digest;
+    }
+};
+
+}
+
 // <coterie/core/detail/wire_word.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
@@ -3112,7 +3152,14 @@ struct encoding {
     {
         return coterie::encode(x);
     }
-    static int compare(const T& a, const T& b) { return compare_bytes(of(a), of(b)); }
+
+    static std::vector<std::byte> for_digest(const T& x) {
+        const digest_encoding scope;
+        return of(x);
+    }
+    static int compare(const T& a, const T& b) {
+        return compare_bytes(for_digest(a), for_digest(b));
+    }
 };
 
 template <class T>
@@ -4111,6 +4158,14 @@ template <class T>
         if (detail::has_nan(a)) return true;
     }
     return a < b;
+}
+
+template <class T>
+[[nodiscard]] constexpr bool may_be_stored_before(const T& a, const T& b) {
+
+    if (a < b) return true;
+
+    return detail::has_nan(a) && detail::has_nan(b);
 }
 
 }
@@ -6129,30 +6184,6 @@ consteval bool has_own_hash_inside() {
 }
 
 }
-
-// <coterie/core/detail/key_encoding.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local bool is_encoding_key = false;
-
-class scoped_flag {
-public:
-    scoped_flag(bool& flag, bool value) noexcept
-        : flag_(&flag), before_(std::exchange(flag, value)) {}
-    scoped_flag(const scoped_flag&) = delete;
-    scoped_flag& operator=(const scoped_flag&) = delete;
-    ~scoped_flag() { *flag_ = before_; }
-
-private:
-    bool* flag_;
-    bool before_;
-};
-
-struct key_encoding : scoped_flag {
-    explicit key_encoding(bool is_on = true) noexcept : scoped_flag(is_encoding_key, is_on) {}
-};
-
-}
 #include <cerrno>
 
 #ifdef _WIN32
@@ -6769,7 +6800,7 @@ void absorb_std_hash(word_hash& h, const hash_key& key, const T& x) {
     if constexpr (has_hashable_parts<T>) {
         if (is_in_std_hash<T>) return absorb_parts<hashed_by::equality>(h, key, x);
     }
-    const scoped_flag inside(is_in_std_hash<T>, true);
+    const scoped_value inside(is_in_std_hash<T>, true);
     const hash_key_scope scope(key);
     h.absorb(std::hash<T>()(x));
 }
@@ -9804,7 +9835,8 @@ constexpr bool check_time_order() {
 template <class T>
 constexpr bool loses_tie(const T& a, const T& b) {
     if constexpr (requires { requires order_kind_of<T>() == order_kind::partial&& encodable<T>; }) {
-        return coterie::encode(a) < coterie::encode(b);
+        if (std::is_constant_evaluated()) return coterie::encode(a) < coterie::encode(b);
+        return coterie::detail::encoding<T>::compare(a, b) < 0;
     } else {
         static_assert(check_order<T>());
         return coterie::detail::is_less_value(a, b);
@@ -9922,6 +9954,8 @@ concept has_constant_default = requires { typename std::bool_constant<((void)T()
 
 template <class T>
 concept constant_by_default = has_constant_default<T>;
+template <class T>
+concept assumed_constant_by_default = false;
 
 #else
 
@@ -9997,7 +10031,9 @@ consteval bool is_constant_elsewhere() {
 }
 
 template <class T>
-concept constant_by_default = has_constant_default<T> || is_constant_elsewhere<T>();
+concept constant_by_default = has_constant_default<T> || makes_constant_default<T>;
+template <class T>
+concept assumed_constant_by_default = is_constant_elsewhere<T>();
 
 #endif
 
@@ -10301,6 +10337,7 @@ concept describes_its_defaults = requires { T::has_constant_defaults; };
 
 enum class defaults_are : std::uint8_t {
     constant,
+    assumed_constant,
     unknown,
     computed
 };
@@ -10309,41 +10346,49 @@ template <class T>
 consteval defaults_are kind_of_defaults() {
     if constexpr (describes_its_defaults<T>) {
         return T::has_constant_defaults ? defaults_are::constant : defaults_are::computed;
+    } else if constexpr (constant_by_default<T>) {
+        return defaults_are::constant;
     } else {
-        return constant_by_default<T> ? defaults_are::constant : defaults_are::unknown;
+        return assumed_constant_by_default<T> ? defaults_are::assumed_constant
+                                              : defaults_are::unknown;
     }
+}
+
+constexpr bool omits_default(struct_form form, defaults_are kind, bool is_zero) noexcept {
+    if (kind == defaults_are::computed) return false;
+
+    if (is_zero) return true;
+    if (kind == defaults_are::constant) return form >= struct_form::value;
+    if (kind == defaults_are::assumed_constant) return form >= struct_form::digest;
+    return form == struct_form::key;
 }
 
 class field_default {
 public:
     template <class Field>
-    field_default(const Field& x, defaults_are kind)
-        : bytes_(bytes_of(x, false)),
-          bytes_in_key_(bytes_of(x, true)),
-
-          is_constant_(kind == defaults_are::constant ||
-                       (kind == defaults_are::unknown && is_zero(bytes_))),
-          is_computed_(kind == defaults_are::computed) {
-        reader r(bytes_);
+    field_default(const Field& x, defaults_are kind) {
+        for (std::size_t i = 0; i < struct_forms; ++i) {
+            const auto form = static_cast<struct_form>(i);
+            std::vector<std::byte> bytes = bytes_of(x, form);
+            if (omits_default(form, kind, is_zero(bytes))) omitted_[i] = std::move(bytes);
+        }
+        const std::vector<std::byte> bytes = bytes_of(x, struct_form::value);
+        reader r(bytes);
         (void)r.read<Field>();
         memory_ = r.limits().max_memory - wire_access::memory_left(r);
     }
 
-    [[nodiscard]] bool is_implied(std::span<const std::byte> field) const noexcept {
-        return is_constant_ && compare_bytes(bytes_, field) == 0;
-    }
-
     [[nodiscard]] bool is_omitted(std::span<const std::byte> field) const noexcept {
-        if (is_encoding_key) return !is_computed_ && compare_bytes(bytes_in_key_, field) == 0;
-        return is_implied(field);
+        const auto& omitted = omitted_[static_cast<std::size_t>(current_struct_form)];
+        return omitted.has_value() && compare_bytes(*omitted, field) == 0;
     }
 
     [[nodiscard]] std::size_t memory() const noexcept { return memory_; }
 
 private:
     template <class Field>
-    static std::vector<std::byte> bytes_of(const Field& x, bool is_in_key) {
-        const key_encoding scope(is_in_key);
+    static std::vector<std::byte> bytes_of(const Field& x, struct_form form) {
+        const scoped_value scope(current_struct_form, form);
         std::vector<std::byte> bytes;
         bytes.reserve(16);
         writer w(bytes);
@@ -10357,10 +10402,7 @@ private:
         return bits == std::byte{0};
     }
 
-    std::vector<std::byte> bytes_;
-    std::vector<std::byte> bytes_in_key_;
-    bool is_constant_;
-    bool is_computed_;
+    std::array<std::optional<std::vector<std::byte>>, struct_forms> omitted_;
     std::size_t memory_ = 0;
 };
 
@@ -10402,13 +10444,8 @@ public:
             r_->count_memory(1, unset.memory());
             return;
         }
-        const std::size_t begin = r_->offset();
         auto value = r_->read<Field>();
-        if (!value.has_value()) return;
-        x = *std::move(value);
-
-        if (read_ == present_ && unset.is_implied(r_->read_since(begin)))
-            (void)r_->fail(decode_errc::invalid_value);
+        if (value.has_value()) x = *std::move(value);
     }
 
 private:
@@ -10827,8 +10864,8 @@ public:
             append(std::move(x));
             return true;
         }
-
-        return KeyOf()(back()) < KeyOf()(x) && insert(std::move(x));
+        return coterie::detail::may_be_stored_before(KeyOf()(back()), KeyOf()(x)) &&
+               insert(std::move(x));
     }
 
     void reserve(std::size_t size) { first_.reserve(size < most_appended ? size : most_appended); }
@@ -29321,11 +29358,12 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
             (void)r.count_memory(i == 0 ? 4 : 1, sizeof(entry) + 6 * sizeof(void*));
             auto p = r.value<Partition>();
             const std::uint64_t next = r.varint();
-            if (r.ok() &&
-                (next == 0 || (before != nullptr && !detail::is_less_value(*before, p)))) {
-                (void)r.fail(decode_errc::invalid_value);
-            }
-            if (r.ok()) before = &x.next_.emplace(std::move(p), next).first->first;
+            if (!r.ok()) break;
+            const bool is_in_order = before == nullptr || detail::is_less_value(*before, p) ||
+                                     detail::may_be_stored_before(*before, p);
+            const auto [added, is_new] = x.next_.emplace(std::move(p), next);
+            if (next == 0 || !is_in_order || !is_new) (void)r.fail(decode_errc::invalid_value);
+            before = &added->first;
         }
         return r.result(std::move(x));
     }
@@ -29393,7 +29431,7 @@ using atomic_watched_breaker =
 
 // <coterie/version.hpp>
 #define COTERIE_VERSION_MAJOR 0
-#define COTERIE_VERSION_MINOR 3
+#define COTERIE_VERSION_MINOR 4
 #define COTERIE_VERSION_PATCH 0
 
 #define COTERIE_DETAIL_QUOTE_(x) #x
@@ -39280,7 +39318,8 @@ private:
             digest_ = std::as_const(r.machine_).state_digest();
         } else if constexpr (encodable<decltype(r.machine_)>) {
             form_ = digest_form::encoding;
-            digest_ = state_hash(encode(r.machine_));
+            digest_ =
+                state_hash(coterie::detail::encoding<decltype(r.machine_)>::for_digest(r.machine_));
         }
     }
 
@@ -58493,6 +58532,7 @@ template <class Identity, class Key>
 template <class Key>
 [[nodiscard]] std::uint64_t hash_with_key(const hash_key& secret, const Key& key,
                                           std::uint64_t fingerprint) {
+    const coterie::detail::digest_encoding scope;
     if constexpr (!coterie::detail::has_portable_hash<Key> && encodable<Key>)
         return hash_of(secret, encode(key), fingerprint);
     else
@@ -68400,7 +68440,8 @@ public:
     [[nodiscard]] static bool is_deleted() noexcept { return false; }
     [[nodiscard]] causality::hybrid_timestamp changed() const noexcept { return changed_; }
     [[nodiscard]] std::uint64_t fingerprint(const hash_key& key) const {
-        return changed_ == causality::hybrid_timestamp() ? 0 : hash_of(key, encode(*this));
+        if (changed_ == causality::hybrid_timestamp()) return 0;
+        return hash_of(key, coterie::detail::encoding<lattice_value>::for_digest(*this));
     }
 
     friend bool operator<=(const lattice_value& a, const lattice_value& b) {
@@ -69941,7 +69982,8 @@ public:
     }
     [[nodiscard]] causality::hybrid_timestamp changed() const noexcept { return changed_; }
     [[nodiscard]] std::uint64_t fingerprint(const hash_key& key) const {
-        return changed_ == causality::hybrid_timestamp() ? 0 : hash_of(key, encode(*this));
+        if (changed_ == causality::hybrid_timestamp()) return 0;
+        return hash_of(key, coterie::detail::encoding<siblings>::for_digest(*this));
     }
 
     friend bool operator<=(const siblings& a, const siblings& b) {
