@@ -83,14 +83,25 @@ if(COTERIE_ONLY_CONCURRENT_TESTS)
 endif()
 
 # All translation units of a program must use the same Asio, so the tests on Boost.Asio are a program of their own.
+set(on_each_asio adapt/asio_handle_test.cpp adapt/asio_retry_test.cpp adapt/asio_tokens_test.cpp)
 if(TARGET coterie::boost_asio)
     coterie_add_test_program(
-        adapt_boost_tests adapt SOURCES adapt/asio_handle_test.cpp adapt/asio_retry_test.cpp adapt/boost/host_test.cpp
+        adapt_boost_tests adapt SOURCES ${on_each_asio} adapt/boost/host_test.cpp
         LIBRARIES coterie_test_support coterie_warnings coterie::boost_asio
     )
     coterie_add_test(adapt.boost_asio adapt adapt_boost_tests)
 else()
     coterie_skip_test(adapt.boost_asio coterie::boost_asio)
+endif()
+
+# tools/platforms.sh sets this for the newest Asio and OpenSSL. The other programs of adapt also link the system's OpenSSL,
+# through cpp-httplib.
+if(COTERIE_TEST_NEWEST_LIBRARIES)
+    coterie_add_test_program(
+        adapt_newest_tests adapt SOURCES ${on_each_asio} adapt/asio_tls_test.cpp
+        LIBRARIES coterie_test_support coterie_warnings coterie::asio coterie::tls
+    )
+    coterie_add_test(adapt.newest adapt adapt_newest_tests)
 endif()
 
 if(TARGET kv_parts)

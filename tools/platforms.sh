@@ -65,10 +65,21 @@ readme_commands() {
         "LDFLAGS=-Wl,-rpath,$tools/lib" bash -c './dev demo && ./dev test')
 }
 
+# These libraries have a folder of their own, because conda-forge's CMake would hold OpenSSL at the version that it links.
+test_newest_libraries() {
+    local folder=build/newest-libraries tools
+    conda_tools newest-libraries asio libboost-headers openssl || return
+    PKG_CONFIG_PATH=$tools/lib/pkgconfig cmake --preset test -B "$folder" -DCOTERIE_TEST_NEWEST_LIBRARIES=ON \
+        "-DASIO_INCLUDE_DIR=$tools/include" "-DCOTERIE_BOOST_ASIO_DIR=$tools/include" || return
+    cmake --build "$folder" --target adapt_boost_tests adapt_newest_tests || return
+    ctest --test-dir "$folder" --tests-regex '^adapt\.(boost_asio|newest)$' --no-tests=error --output-on-failure -j 2
+}
+
 check_platform() {
     local tools
     case $1 in
         newest)
+            test_newest_libraries || return
             readme_commands newest-gcc x86_64-conda-linux-gnu-g++ "" gxx_impl_linux-64 catch2 rapidcheck || return
             # The libraries of conda-forge are built for libstdc++, so libc++ takes only those that are headers.
             # Catch2 2 forgets to include <new>.
@@ -112,6 +123,17 @@ test_as_cxx20() {
     COTERIE_COMPILER=$1 python3 tests/support/run_unittest.py tests/consumers/programs_test.py Programs.test_include_cxx20
 }
 
+# exchange_structs <compiler>...: the program of each one writes its structs to a folder, and reads all that are there.
+# In the second round, those of all compilers are there.
+exchange_structs() {
+    local compiler
+    local -x COTERIE_TEST_EXCHANGE=$PWD/build/floor-structs
+    rm -rf "$COTERIE_TEST_EXCHANGE" && mkdir "$COTERIE_TEST_EXCHANGE" || return
+    for compiler in "$@" "$@"; do
+        ctest --test-dir "build/floor-$compiler" --tests-regex '^crdt\.struct_kinds$' --no-tests=error --output-on-failure || return
+    done
+}
+
 # The oldest supported compilers. g++ 11 is promised for six modules.
 check_floor() {
     local status=0
@@ -119,5 +141,6 @@ check_floor() {
     test_as_cxx20 g++-11 '^(core|id|causality|crdt|quorum|retry)\.' {core,id,causality,crdt,quorum,retry}_tests || status=1
     test_as_cxx20 g++-12 . quick_tests || status=1
     test_as_cxx20 clang++-16 . quick_tests || status=1
+    exchange_structs g++-11 g++-12 clang++-16 || status=1
     return "$status"
 }
