@@ -4,16 +4,20 @@
 #
 #   <module>_tests        the files of the quick tier, with their [slow] cases
 #   <module>_slow_tests   those, the files that have only slow cases, and the files that tests/tiers.cmake names
+#   <module>_fault_tests  the slow files that CI runs too, which tests/tiers.cmake names
 #   <module>_mutant_tests, <module>_slow_mutant_tests
 #                         the files of each tier that include support/mutants.hpp, compiled with patched headers
 #   <module>_cost_tests   the files *_cost_test.cpp, compiled to count their steps (cost_tests.cmake)
 #
-# The target quick_tests builds the quick tier, and tests_of_<module> everything of one module.
+# The target quick_tests builds the quick tier, fault_tests what has the label `faults`, and tests_of_<module>
+# everything of one module.
 
 include(${PROJECT_SOURCE_DIR}/tests/tiers.cmake)
 list(JOIN slow_files "|" slow_files)
+list(JOIN fault_files "|" fault_files)
 
 add_custom_target(quick_tests)
+add_custom_target(fault_tests)
 
 # coterie_module_needs(<module> <target>...): `./dev test <module>` builds these.
 function(coterie_module_needs module)
@@ -160,7 +164,7 @@ function(coterie_add_module_tests module)
     endwhile()
 
     # Each of these lists is named as its program is.
-    foreach(program IN ITEMS tests slow_tests mutant_tests slow_mutant_tests)
+    foreach(program IN ITEMS tests slow_tests fault_tests mutant_tests slow_mutant_tests)
         set(${program})
     endforeach()
     foreach(source IN LISTS sources)
@@ -176,10 +180,18 @@ function(coterie_add_module_tests module)
         if((source MATCHES "^(${slow_files})_test" OR NOT kinds MATCHES "plain|external") AND NOT COTERIE_ONLY_CONCURRENT_TESTS)
             set(program slow_${program})
         endif()
+        set(label)
+        if(source MATCHES "^(${fault_files})_test")
+            set(label faults)
+            string(REPLACE slow_tests fault_tests program ${program})
+            add_dependencies(fault_tests ${module}_${program})
+        endif()
         list(APPEND ${program} ${source})
         foreach(kind IN LISTS kinds)
-            if(program MATCHES "^slow" OR kind MATCHES "slow|soak")
+            if(kind STREQUAL "soak")
                 coterie_add_entry(${source} ${kind} ${module}_${program})
+            elseif(program MATCHES "^(slow|fault)" OR kind STREQUAL "slow")
+                coterie_add_entry(${source} ${kind} ${module}_${program} ${label})
             else()
                 coterie_add_entry(${source} ${kind} ${module}_${program} quick)
             endif()
@@ -207,11 +219,13 @@ function(coterie_add_module_tests module)
     if(arg_SLOW_OBJECTS)
         set(objects ${arg_SLOW_OBJECTS})
     endif()
-    if(slow_tests)
-        coterie_add_test_program(
-            ${module}_slow_tests ${module} SOURCES ${shared} ${slow_tests} OBJECTS ${objects} LIBRARIES ${libraries}
-        )
-    endif()
+    foreach(program IN ITEMS slow_tests fault_tests)
+        if(${program})
+            coterie_add_test_program(
+                ${module}_${program} ${module} SOURCES ${shared} ${${program}} OBJECTS ${objects} LIBRARIES ${libraries}
+            )
+        endif()
+    endforeach()
 endfunction()
 
 # coterie_skip_test(<name> <missing targets>): an entry in place of tests that were not built. Every tier reports them.

@@ -120,3 +120,22 @@ set(slow_files
     sim/scripted_faults
     trace/shiviz
 )
+
+# The files that protect users' data: each protocol's fault-injection test, and the tests of backup, restore and the ring
+# manager. `./dev check faults`, and so CI, runs their cases that are outside the quick tier, but not the sweeps.
+set(fault_files
+    consensus/backup
+    consensus/backup_recipes
+    consensus/stored_faults
+    consensus/stored_machine
+    consensus/swarm
+    coordination/storm
+    crdt/anti_entropy
+    membership/resolver_partitions
+    membership/swarm
+    replication/leader_follower_swarm
+    replication/long_life
+    replication/map_swarm
+    replication/replicator_swarm
+    replication/ring_manager
+)

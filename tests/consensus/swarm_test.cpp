@@ -3,8 +3,8 @@
 // The swarm test of Raft. Each seed draws a cluster, its options and the kinds of fault (swarm_setup.hpp). Safety is
 // checked after each call of a node (swarm_clients.hpp), and liveness after healing (swarm_run.hpp).
 //
-//   COTERIE_TEST_SEED=1 consensus_slow_tests "[.swarm]"                          # 100,000 seeds
-//   COTERIE_TEST_SEED=42 COTERIE_TEST_SEEDS=1 consensus_slow_tests "[.swarm]"    # one seed again
+//   COTERIE_TEST_SEED=1 consensus_fault_tests "[.swarm]"                          # 100,000 seeds
+//   COTERIE_TEST_SEED=42 COTERIE_TEST_SEEDS=1 consensus_fault_tests "[.swarm]"    # one seed again
 
 #include <cstdint>
 #include <cstdio>

@@ -3,7 +3,7 @@
 // Replicators under crashes, partitions, lost disks, restored backups, copied directories and changing peers. Each
 // replica equals the model at each update and in the end, and nothing that some disk has kept is lost.
 //
-//   COTERIE_FIRST_SEED=42 COTERIE_TEST_SEEDS=1 replication_slow_tests "replicators equal*"    # one seed again
+//   COTERIE_FIRST_SEED=42 COTERIE_TEST_SEEDS=1 replication_fault_tests "replicators equal*"    # one seed again
 
 #include <algorithm>
 #include <chrono>
