@@ -123,15 +123,14 @@ set(slow_files
 
 # The files that protect users' data: each protocol's fault-injection test, and the tests of backup, restore and the ring
 # manager. `./dev check faults`, and so CI, runs their cases that are outside the quick tier, but not the sweeps.
+# coordination/storm and membership/resolver_partitions need no line, because the quick tier runs a few of their seeds.
 set(fault_files
     consensus/backup
     consensus/backup_recipes
     consensus/stored_faults
     consensus/stored_machine
     consensus/swarm
-    coordination/storm
     crdt/anti_entropy
-    membership/resolver_partitions
     membership/swarm
     replication/leader_follower_swarm
     replication/long_life
