@@ -116,15 +116,10 @@ function(coterie_use_mutants target module)
     target_compile_options(${target} PRIVATE -Wno-misleading-indentation)  # A patch adds no line.
 endfunction()
 
-# coterie_add_mutant_program(<program> <module> SOURCES <file>... LIBRARIES <target>...)
-#
-# Patched and shipped headers cannot meet in one program, so it compiles the shared sources that it needs again.
-function(coterie_add_mutant_program program module)
-    cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "SOURCES;LIBRARIES")
-    # The definitions of the compiled library would take the place of the patched ones.
-    list(REMOVE_ITEM arg_LIBRARIES coterie::compiled)
+# coterie_included_sources(<variable> <module> <test file>...): the module's shared sources whose headers these files include.
+function(coterie_included_sources variable module)
     set(shared)
-    foreach(source IN LISTS arg_SOURCES)
+    foreach(source IN LISTS ARGN)
         file(STRINGS ${source} lines REGEX "^#include \"${module}/")
         list(TRANSFORM lines REPLACE ".*\"(.*)\\.hpp\".*" "\\1.cpp")
         foreach(file IN LISTS lines)
@@ -133,6 +128,17 @@ function(coterie_add_mutant_program program module)
             endif()
         endforeach()
     endforeach()
+    set(${variable} ${shared} PARENT_SCOPE)
+endfunction()
+
+# coterie_add_mutant_program(<program> <module> SOURCES <file>... LIBRARIES <target>...)
+#
+# Patched and shipped headers cannot meet in one program, so it compiles the shared sources that it needs again.
+function(coterie_add_mutant_program program module)
+    cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "SOURCES;LIBRARIES")
+    # The definitions of the compiled library would take the place of the patched ones.
+    list(REMOVE_ITEM arg_LIBRARIES coterie::compiled)
+    coterie_included_sources(shared ${module} ${arg_SOURCES})
     coterie_add_test_program(${program} ${module} SOURCES ${shared} ${arg_SOURCES} LIBRARIES ${arg_LIBRARIES})
     coterie_use_mutants(${program}_objects ${module})
 endfunction()
@@ -209,6 +215,9 @@ function(coterie_add_module_tests module)
 
     file(GLOB shared CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${module}/*.cpp)
     list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")
+    if(COTERIE_ONLY_CONCURRENT_TESTS)
+        coterie_included_sources(shared ${module} ${tests})
+    endif()
     set(objects)
     if(tests)
         coterie_add_test_program(${module}_tests ${module} SOURCES ${shared} ${tests} LIBRARIES ${libraries})
