@@ -50,8 +50,11 @@ void check_store_exceptions(Store store, Reopen reopen) {
         REQUIRE(write_number(store, failing_key, 0));
         fragile::calls.arm(n);
         try {
-            REQUIRE(write_number(store, failing_key, n));
-            REQUIRE(!numbers_in(store).empty());
+            // Catch2 3 fails an assertion that an exception leaves, so the calls stand outside.
+            const bool is_written = write_number(store, failing_key, n);
+            REQUIRE(is_written);
+            const bool is_scanned = !numbers_in(store).empty();
+            REQUIRE(is_scanned);
         } catch (const blown_fuse&) {
             ++exceptions;
         }
