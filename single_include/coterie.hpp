@@ -70610,8 +70610,8 @@ public:
         } else {
 
             constexpr std::int64_t most = std::chrono::nanoseconds::max().count() / 1000;
-            const std::int64_t wanted =
-                std::clamp(-error.count(), -most, most) * 1000 / (how.interval.count() / 1'000'000);
+            const std::int64_t wanted = std::clamp<std::int64_t>(-error.count(), -most, most) *
+                                        1000 / (how.interval.count() / 1'000'000);
             slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
                                 how.max_slew.parts_per_billion)};
         }

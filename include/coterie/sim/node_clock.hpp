@@ -132,8 +132,8 @@ public:
         } else {
             // A `step_above` of years lets an error through whose product would overflow.
             constexpr std::int64_t most = std::chrono::nanoseconds::max().count() / 1000;
-            const std::int64_t wanted =
-                std::clamp(-error.count(), -most, most) * 1000 / (how.interval.count() / 1'000'000);
+            const std::int64_t wanted = std::clamp<std::int64_t>(-error.count(), -most, most) *
+                                        1000 / (how.interval.count() / 1'000'000);
             slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
                                 how.max_slew.parts_per_billion)};
         }
