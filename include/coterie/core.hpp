@@ -40,6 +40,7 @@
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/core/status_text.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>

@@ -40,6 +40,7 @@
 
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 
@@ -349,4 +350,38 @@ TEST_CASE("a coroutine that was cancelled before makes no attempt") {
     };
     CHECK(s.cancel(task()) == "aborted");
     CHECK(s.log.events.empty());
+}
+
+TEST_CASE("the adapters back off in the time of a test environment") {
+    const test_environment env(1);
+    event_log log;
+    const adapt::retry_options options{.observer = log};
+    const auto fail_twice = [](retry::attempt a) {
+        if (a.number < 3) throw std::runtime_error("503");
+        return 200;
+    };
+    const auto throwing = [&](retry::attempt a) -> net::awaitable<int> { co_return fail_twice(a); };
+    const auto returning = [](retry::attempt a) -> net::awaitable<std::expected<int, int>> {
+        if (a.number < 3) co_return std::unexpected(503);
+        co_return 200;
+    };
+    constexpr auto transient = error_class::transient;
+    std::vector<int> statuses;
+    const auto both = [&]() -> net::awaitable<void> {
+        const int first = co_await adapt::async_retry_on<std::exception>(env, patient, throwing,
+                                                                         transient, options);
+        const auto second =
+            co_await adapt::async_retry(env, patient, returning, transient, options);
+        statuses.push_back(first);
+        statuses.push_back(second.value());
+    };
+    net::io_context io;
+    net::co_spawn(io, both(), [](const std::exception_ptr&) {});
+    io.run();
+    statuses.push_back(
+        adapt::retry_on<std::exception>(env, patient, fail_twice, transient, options));
+
+    CHECK(statuses == std::vector(3, 200));
+    CHECK(log.events == strings(6, "503"));
+    CHECK(env.elapsed() == 6 * hours(24));
 }

@@ -36,8 +36,7 @@ using link_end = test::seeded_session<unsealed>;
 
 link_end end_of(session_options options) {
     static std::uint64_t drawn = 0;
-    const seeded_entropy entropy(test::seed() + ++drawn);
-    return link_end(std::move(options), {}, entropy);
+    return link_end(std::move(options), {}, seeded_entropy(test::seed() + ++drawn));
 }
 
 /// The packets of a handshake, and the two ends after it.

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/core/clock.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <thread>
 
 #include "core/child.hpp"
 #include "support/catch.hpp"
@@ -254,13 +256,13 @@ TEST_CASE("only a wall clock steps back") {
     CHECK(broken_precondition([] {
               manual_steady_clock backward(steady(10ns));
               backward.set(steady(9ns));
-          }) == "t >= now_");
+          }) == "t >= present");
     CHECK(broken_precondition([] {
               manual_steady_clock running(steady(10ns));
               running.run(5ns);
               (void)running.now();
               running.set(steady(14ns));
-          }) == "t >= now_");
+          }) == "t >= present");
 }
 
 TEST_CASE("a manual clock reaches both ends of its time, and goes no further") {
@@ -276,15 +278,15 @@ TEST_CASE("a manual clock reaches both ends of its time, and goes no further") {
     CHECK(clock.now() == wall(-1ns));
 
     CHECK(broken_precondition([] { manual_clock(wall_time::max()).advance(1ns); }) ==
-          "now_ <= TimePoint::max() - d");
+          "present <= TimePoint::max() - d");
     CHECK(broken_precondition([] {
               manual_clock(wall(1ns)).advance(std::chrono::nanoseconds::max());
-          }) == "now_ <= TimePoint::max() - d");
+          }) == "present <= TimePoint::max() - d");
     CHECK(broken_precondition([] { manual_clock(wall_time::min()).step_back(1ns); }) ==
-          "now_ >= TimePoint::min() + d");
+          "present >= TimePoint::min() + d");
     CHECK(broken_precondition([] {
               manual_clock(wall(-2ns)).step_back(std::chrono::nanoseconds::max());
-          }) == "now_ >= TimePoint::min() + d");
+          }) == "present >= TimePoint::min() + d");
 }
 
 TEST_CASE("negative durations are broken preconditions of a manual clock") {
@@ -325,4 +327,21 @@ TEST_CASE("a duration that is too long for nanoseconds is the longest, and not a
     CHECK(saturating_add(now, std::chrono::hours::min()) == now);
     CHECK(saturating_add(now, 3s) == steady_time(3'000'000'007ns));
     CHECK(saturating_add(now, std::chrono::duration<std::int8_t>(3)) == now + 3s);
+}
+
+TEST_CASE("a thread that reads a manual clock undoes no advance", "[concurrent]") {
+    for (const auto per_read : {0ns, 1ns}) {
+        manual_steady_clock clock;
+        clock.run(per_read);
+        std::atomic<bool> is_over = false;
+        std::atomic<std::int64_t> reads = 0;
+        std::thread reader([&] {
+            for (; !is_over; ++reads) static_cast<void>(clock.now());
+        });
+        while (reads == 0) std::this_thread::yield();
+        for (int i = 0; i < 100'000; ++i) clock.advance(1s);
+        is_over = true;
+        reader.join();
+        CHECK(clock.now() == steady_time(100'000s + reads.load() * per_read));
+    }
 }

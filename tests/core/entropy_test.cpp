@@ -21,7 +21,7 @@ using coterie::test::to_hex;
 
 namespace {
 
-std::string bytes_of(seeded_entropy source, std::size_t size) {
+std::string bytes_of(auto&& source, std::size_t size) {
     std::vector<std::byte> out(size);
     if (!source.fill(out).has_value()) return "failed";
     return to_hex(out);
@@ -95,7 +95,8 @@ TEST_CASE("seeded entropy goes on where it was, one whole word later for each fi
     const std::string in_one = bytes_of(seeded_entropy(7), 24);
     CHECK(to_hex(a) == in_one.substr(0, 6));
     CHECK(to_hex(b) == in_one.substr(16));
-    seeded_entropy copy = source;
+    seeded_entropy copy(0);
+    copy = source;
     CHECK(bytes_of(copy, 8) == bytes_of(source, 8));
 }
 

@@ -717,9 +717,10 @@ TEST_CASE("after a restart ids begin at the mark, as the policy allows") {
     });
     const auto begin = [&](const id::clock_policy& policy) {
         clock.set(some_day);
-        memory_mark copy = mark;
+        memory_mark copy;
+        copy = mark;
         manual_generator<id::layouts::discord, static_lease, memory_mark> ids(
-            static_lease(1), {.clock = policy}, clock, copy, sleeper);
+            static_lease(1), {.clock = policy}, clock, std::move(copy), sleeper);
         return ids.next();
     };
     SECTION("held: ahead of the clock, within the tolerance") {
@@ -843,7 +844,7 @@ TEST_CASE("a new lease comes with its own mark") {
     REQUIRE(ids.next().has_value());
     memory_mark of_worker_2;
     REQUIRE(of_worker_2.store(some_ms + 7ms).has_value());
-    REQUIRE(ids.adopt(static_lease(2), of_worker_2).has_value());
+    REQUIRE(ids.adopt(static_lease(2), std::move(of_worker_2)).has_value());
     const auto next = ids.next();
     REQUIRE(next.has_value());
     CHECK(next->node() == 2);

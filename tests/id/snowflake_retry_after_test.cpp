@@ -73,7 +73,7 @@ TEMPLATE_TEST_CASE("retry_after is when there is a Snowflake again, and no earli
     std::mt19937_64 random(test::seed());
     constexpr nanoseconds unit = test::unit_of<TestType>;
     using generator = id::snowflake_generator<TestType, manual_clock&, id::static_lease,
-                                              memory_mark, eventful_sleeper&>;
+                                              memory_mark&, eventful_sleeper&>;
     std::size_t promises = 0;
     for (int round = 0; round < 400; ++round) {
         INFO("round " << round);

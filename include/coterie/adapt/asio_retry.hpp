@@ -48,7 +48,9 @@
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/retry/attempt.hpp>
 #include <coterie/retry/detail/call_result.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -109,6 +111,29 @@ struct backoff_timer {
     }
 };
 
+/// The options of a call in a test_environment.
+template <class Options, class Environment>
+struct options_in : Options {
+    Environment env;
+};
+
+struct real_parts {
+    steady_clock clock;
+    backoff_timer sleeper;
+    lazy_rng random;
+};
+
+/// Returns the clock, the sleeper and the random generator of a call.
+template <class Options>
+real_parts parts_of(const Options&) {
+    return {};
+}
+
+template <class Options, class Environment>
+auto parts_of(const options_in<Options, Environment>& options) {
+    return retry::detail::owned_environment(options.env);
+}
+
 /// Makes one attempt. After a cancellation, its error or exception only repeats that it was cancelled.
 template <class Operation>
 asio::awaitable<cancellable<awaited<Operation>>> attempt_unless_cancelled(Operation& operation,
@@ -168,10 +193,9 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
     using result_type = detail::awaited<Operation>;
     using error = result_type::error_type;
     detail::throw_if_cancelled(co_await asio::this_coro::cancellation_state);
-    steady_clock clock;
-    detail::backoff_timer timer;
-    detail::lazy_rng random;
-    const retry::retry_environment here{clock, timer, random, options.budget, options.observer};
+    auto parts = detail::parts_of(options);
+    const retry::retry_environment here{parts.clock, parts.sleeper, parts.random, options.budget,
+                                        options.observer};
     const auto attempt = [&](retry::attempt a) {
         return detail::attempt_unless_cancelled(operation, a);
     };
@@ -211,6 +235,29 @@ template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
     };
     auto result = co_await adapt::async_retry(policy, attempt, std::move(classify), options);
     co_return detail::value_or_throw(result, last);
+}
+
+/// Does what async_retry() does in a test_environment, whose time advances instead of a wait.
+template <coterie::detail::environment Environment, retry::backoff_policy Backoff, class Operation,
+          class Classify, class Options = retry_options<>>
+[[nodiscard]] auto async_retry(const Environment& env, const retry::retry_policy<Backoff>& policy,
+                               Operation operation, Classify classify,
+                               const Options& options = Options()) {
+    return adapt::async_retry(policy, std::move(operation), std::move(classify),
+                              detail::options_in<Options, Environment>{options, env});
+}
+
+/// Does what async_retry_on() does in a test_environment, whose time advances instead of a wait.
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
+          class Options = retry_options<>>
+[[nodiscard]] auto async_retry_on(const Environment& env,
+                                  const retry::retry_policy<Backoff>& policy, Operation operation,
+                                  Classify classify = retry::error_class::transient,
+                                  const Options& options = Options()) {
+    return adapt::async_retry_on<Exceptions...>(
+        policy, std::move(operation), std::move(classify),
+        detail::options_in<Options, Environment>{options, env});
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

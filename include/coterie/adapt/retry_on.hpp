@@ -19,6 +19,7 @@
 
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/sleeper.hpp>
@@ -132,6 +133,19 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
     blocking_sleeper sleeper;
     detail::lazy_rng random;
     const retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
+                                          classify);
+}
+
+/// Does the same in a test_environment, whose time advances instead of a wait.
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
+          class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, Classify&& classify = retry::error_class::transient,
+              const Options& options = {}) {
+    const retry::retry_environment here{env, env, env, options.budget, options.observer};
     return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
                                           classify);
 }

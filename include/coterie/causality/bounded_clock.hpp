@@ -30,6 +30,8 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/detail/environment.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -118,6 +120,14 @@ class manual_clock_error {
 public:
     explicit constexpr manual_clock_error(const clock_error_bound& bound = {}) noexcept
         : bound_(bound) {}
+
+    /// A copy warns, because an object that was given a copy would ignore `set`.
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of manual_clock_error ignores set(). Use a reference (manual_clock_error&).")
+    manual_clock_error(const manual_clock_error&) = default;
+    manual_clock_error(manual_clock_error&&) noexcept = default;
+    manual_clock_error& operator=(const manual_clock_error&) = default;
+    manual_clock_error& operator=(manual_clock_error&&) noexcept = default;
 
     /// Returns the error that was set last.
     [[nodiscard]] constexpr clock_error_bound read() noexcept {
@@ -210,6 +220,14 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
+    /// Reads both clocks of a test_environment. By default the wall clock is synchronised and has no error. A source that
+    /// is no temporary must outlive the clock.
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit bounded_clock(const Environment& env, const bounded_clock_options& options = {},
+                           Source source = Source(clock_error_bound{
+                               .status = clock_status::synchronised})) noexcept
+        : bounded_clock(options, env.wall_clock(), std::forward<Source>(source), env) {}
+
     /// Returns the interval that the true time is in.
     [[nodiscard]] constexpr clock_interval now();
 
@@ -230,6 +248,10 @@ private:
 };
 
 // --- details ---------------------------------------------------------------------------------------
+
+template <coterie::detail::environment Environment, clock_error_source Source = manual_clock_error>
+bounded_clock(const Environment&, const bounded_clock_options& = {}, Source&& = Source())
+    -> bounded_clock<typename Environment::wall_clock_type, Source, Environment>;
 
 namespace detail {
 

@@ -31,6 +31,7 @@
 #include <coterie/causality/hybrid_timestamp.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
@@ -77,6 +78,12 @@ public:
           mark_(std::forward<Mark>(mark)) {
         [[maybe_unused]] const auto begun = resume();
     }
+
+    /// Reads the wall clock of a test_environment. A mark that is no temporary must outlive the clock.
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit hybrid_logical_clock(const Environment& env, const hybrid_clock_options& options = {},
+                                  Mark mark = Mark())
+        : hybrid_logical_clock(options, env.wall_clock(), std::forward<Mark>(mark)) {}
 
     /// Takes over the clock. The clock that was moved from gives no more timestamps: time_exhausted.
     constexpr hybrid_logical_clock(hybrid_logical_clock&& other) noexcept
@@ -162,6 +169,13 @@ public:
         [[maybe_unused]] const auto begun = resume();
     }
 
+    /// Reads the wall clock of a test_environment. A mark that is no temporary must outlive the clock.
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit atomic_hybrid_logical_clock(const Environment& env,
+                                         const hybrid_clock_options& options = {},
+                                         Mark mark = Mark())
+        : atomic_hybrid_logical_clock(options, env.wall_clock(), std::forward<Mark>(mark)) {}
+
     atomic_hybrid_logical_clock(const atomic_hybrid_logical_clock&) = delete;
     atomic_hybrid_logical_clock& operator=(const atomic_hybrid_logical_clock&) = delete;
 
@@ -205,6 +219,14 @@ private:
 };
 
 // --- details ---------------------------------------------------------------------------------------
+
+template <coterie::detail::environment Environment, high_water_mark Mark = no_mark>
+hybrid_logical_clock(const Environment&, const hybrid_clock_options& = {}, Mark&& = {})
+    -> hybrid_logical_clock<typename Environment::wall_clock_type, Mark>;
+
+template <coterie::detail::environment Environment, high_water_mark Mark = no_mark>
+atomic_hybrid_logical_clock(const Environment&, const hybrid_clock_options& = {}, Mark&& = {})
+    -> atomic_hybrid_logical_clock<typename Environment::wall_clock_type, Mark>;
 
 template <wall_clock Clock, high_water_mark Mark>
 constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {

@@ -23,6 +23,8 @@
 #endif
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/atomic_value.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
@@ -136,8 +138,8 @@ concept coarse_wall_clock = wall_clock<C> && requires(std::remove_reference_t<C>
 ///
 /// `manual_clock` is a wall clock and can step back. `manual_steady_clock` cannot. For times after the year 2262 take
 /// basic_manual_clock<std::chrono::sys_time<std::chrono::milliseconds>>.
-/// A wait needs a sleeper that moves the clock: see `manual_sleeper`.
-/// Thread safety: none.
+/// A wait needs a sleeper that moves the clock: see `manual_sleeper`. A `test_environment` has both clocks and a sleeper.
+/// Thread safety: any number of threads.
 template <class TimePoint>
 class basic_manual_clock {
 public:
@@ -154,29 +156,44 @@ public:
     basic_manual_clock() = default;
     explicit constexpr basic_manual_clock(TimePoint start) noexcept : now_(start) {}
 
+    /// A copy warns, because an object that was given a copy would ignore `advance`.
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of a manual clock ignores advance(). Use coterie::test_environment, or a "
+        "reference: ulid_generator<manual_clock&>.")
+    basic_manual_clock(const basic_manual_clock&) = default;
+    basic_manual_clock(basic_manual_clock&&) noexcept = default;
+    basic_manual_clock& operator=(const basic_manual_clock&) = default;
+    basic_manual_clock& operator=(basic_manual_clock&&) noexcept = default;
+
     /// Returns the time. Then it moves the clock by the duration that `run` set, if any.
     [[nodiscard]] constexpr TimePoint now() noexcept {
-        const TimePoint read = now_;
-        now_ = now_ > TimePoint::max() - per_read_ ? TimePoint::max() : now_ + per_read_;
-        return read;
+        const duration d = per_read_.load();
+        if (d == duration::zero()) return now_.load();
+        return now_.update([d](TimePoint present) {
+            return present > TimePoint::max() - d ? TimePoint::max() : present + d;
+        });
     }
 
     /// Sets the clock to `t`. Requires, for a steady clock: `t` is not before the present time.
     constexpr void set(TimePoint t) noexcept {
-        if constexpr (is_steady) COTERIE_ASSERT(t >= now_);
-        now_ = t;
+        now_.update([t]([[maybe_unused]] TimePoint present) {
+            if constexpr (is_steady) COTERIE_ASSERT(t >= present);
+            return t;
+        });
     }
 
     /// Moves the clock forward. Requires: d >= 0, and a result that the time point can hold.
     constexpr void advance(duration d) noexcept {
         COTERIE_ASSERT(d >= duration::zero());
-        COTERIE_ASSERT(now_ <= TimePoint::max() - d);
-        now_ += d;
+        now_.update([d](TimePoint present) {
+            COTERIE_ASSERT(present <= TimePoint::max() - d);
+            return present + d;
+        });
     }
 
     /// Moves the clock forward to `t`. Does nothing if the clock is there or later.
     constexpr void advance_to(TimePoint t) noexcept {
-        if (now_ < t) now_ = t;
+        now_.update([t](TimePoint present) { return present < t ? t : present; });
     }
 
     /// Steps the clock back, as a correction by NTP or an operator does.
@@ -185,22 +202,24 @@ public:
         requires(!is_steady)
     {
         COTERIE_ASSERT(d >= duration::zero());
-        COTERIE_ASSERT(now_ >= TimePoint::min() + d);
-        now_ -= d;
+        now_.update([d](TimePoint present) {
+            COTERIE_ASSERT(present >= TimePoint::min() + d);
+            return present - d;
+        });
     }
 
     /// Makes every later read move the clock forward by `per_read`. Requires: per_read >= 0.
     constexpr void run(duration per_read) noexcept {
         COTERIE_ASSERT(per_read >= duration::zero());
-        per_read_ = per_read;
+        per_read_.store(per_read);
     }
 
     /// Makes the clock stand still again.
-    constexpr void freeze() noexcept { per_read_ = duration::zero(); }
+    constexpr void freeze() noexcept { per_read_.store(duration::zero()); }
 
 private:
-    TimePoint now_{};
-    duration per_read_ = duration::zero();
+    detail::atomic_value<TimePoint> now_;
+    detail::atomic_value<duration> per_read_;
 };
 
 /// A wall clock for tests.

@@ -19,6 +19,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -54,6 +55,12 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
         accept();
     }
+
+    /// Reads both clocks of a test_environment.
+    template <detail::environment_with<Clock> Environment>
+    explicit filtered_clock(const Environment& env,
+                            const filtered_clock_options& options = {}) noexcept
+        : filtered_clock(options, env.wall_clock(), env) {}
 
     /// Returns the wall time, without a step that has not lasted yet.
     [[nodiscard]] wall_time now() noexcept {
@@ -115,5 +122,11 @@ private:
     std::atomic<std::uint64_t> stepped_to_{0};
     std::atomic<steady_time::rep> stepped_at_{never};
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <detail::environment Environment>
+filtered_clock(const Environment&, const filtered_clock_options& = {})
+    -> filtered_clock<typename Environment::wall_clock_type, Environment>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

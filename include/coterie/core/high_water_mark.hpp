@@ -11,6 +11,7 @@
 #include <type_traits>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 
@@ -55,6 +56,17 @@ struct no_mark {
 /// A high-water mark in memory, for tests. Lend it to several generators in turn.
 class memory_mark {
 public:
+    memory_mark() = default;
+
+    /// A copy warns, because an object that was given a copy would store nothing for its successor.
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of memory_mark does not outlive a restart. Use a reference (memory_mark&), or "
+        "std::move.")
+    memory_mark(const memory_mark&) = default;
+    memory_mark(memory_mark&&) noexcept = default;
+    memory_mark& operator=(const memory_mark&) = default;
+    memory_mark& operator=(memory_mark&&) noexcept = default;
+
     /// Returns the time that was stored last, or the minimum.
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
     /// Stores a time. Never fails.

@@ -20,6 +20,7 @@ extern "C" __declspec(dllimport) void __stdcall Sleep(unsigned long milliseconds
 #endif
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -99,10 +100,12 @@ concept blocking = requires { requires std::remove_reference_t<Sleeper>::is_bloc
 /// A manual clock stands still unless a sleeper moves it. A clock says that it is one with
 /// `static constexpr bool is_manual = true`. It does not fit a sleeper with `static constexpr bool is_blocking = true`,
 /// which waits in real time. Nor does it fit any sleeper if `Clock` is not a reference: the sleeper would move another
-/// copy. A clock without that member fits every sleeper.
+/// copy, unless it is a clock of a test_environment. A clock without that member fits every sleeper.
 template <class Sleeper, class Clock>
 inline constexpr bool sleeper_fits =
-    !detail::manual<Clock> || (std::is_reference_v<Clock> && !detail::blocking<Sleeper>);
+    !detail::manual<Clock> ||
+    ((std::is_reference_v<Clock> || detail::shares_time_with_copies<Clock>) &&
+     !detail::blocking<Sleeper>);
 
 // --- details ---------------------------------------------------------------------------------------
 

@@ -10,6 +10,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <ratio>
 #include <span>
 
 #include <coterie/core/clock.hpp>
@@ -37,6 +38,15 @@ constexpr expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcep
     const auto unix_ms = static_cast<std::uint64_t>(since_epoch);
     if (unix_ms >> 48 != 0) return unexpected(id_errc::time_exhausted);
     return unix_ms;
+}
+
+/// Rounds a time down. A time before 1970, or one that would overflow, becomes one that no id can hold.
+template <class Duration>
+constexpr sys_milliseconds whole_milliseconds(std::chrono::sys_time<Duration> t) noexcept {
+    const double count = std::chrono::duration<double, std::milli>(t.time_since_epoch()).count();
+    if (count < 0) return sys_milliseconds::min();
+    if (!(count < 0x1p63)) return sys_milliseconds::max();
+    return std::chrono::time_point_cast<std::chrono::milliseconds>(t);
 }
 
 /// The inverse of unix_ms48.

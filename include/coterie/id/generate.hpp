@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <span>
 
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -39,6 +40,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 /// Makes a version 4 UUID: 122 secure random bits.
 /// Errors: no_entropy. Thread safety: any number of threads.
 [[nodiscard]] inline expected<uuid, id_error> generate_uuid_v4();
+
+/// Makes a version 4 UUID of the entropy of a test_environment.
+template <coterie::detail::environment Environment>
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v4(const Environment& env);
 
 /// Gives the calling thread's generators new random bits. Call it after a virtual machine was cloned or restored.
 inline void reseed_this_thread() noexcept;
@@ -105,7 +110,7 @@ inline constexpr auto next_or_restart = [](auto& ids) {
     return made;
 };
 
-inline expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
+expected<uuid, id_error> make_uuid_v4(auto& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
     if (!entropy.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
     return uuid::compose_v4(bytes);
@@ -125,6 +130,26 @@ inline expected<uuid, id_error> generate_uuid_v4() {
     return detail::with_this_threads(&detail::thread_generators::entropy, [](os_entropy& entropy) {
         return detail::make_uuid_v4(entropy);
     });
+}
+
+template <coterie::detail::environment Environment>
+expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
+    return detail::make_uuid_v4(env);
+}
+
+// The ids of one millisecond grow only if a generator keeps the last id. These two overloads name that generator.
+template <coterie::detail::environment Environment>
+expected<ulid, id_error> generate_ulid(const Environment&) {
+    static_assert(sizeof(Environment) == 0,
+                  "write id::ulid_generator ids(env), and call ids.next()");
+    return {};
+}
+
+template <coterie::detail::environment Environment>
+expected<uuid, id_error> generate_uuid_v7(const Environment&) {
+    static_assert(sizeof(Environment) == 0,
+                  "write id::uuid_v7_generator ids(env), and call ids.next()");
+    return {};
 }
 
 inline void reseed_this_thread() noexcept {

@@ -11,9 +11,13 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <span>
 
+#include <coterie/core/detail/environment.hpp>
+#include <coterie/core/entropy.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
+#include <coterie/id/bits128.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/generate.hpp>
@@ -32,22 +36,33 @@ template <class Duration>
 template <class Duration>
 [[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t);
 
+/// Makes a ULID of a time and of the entropy of a test_environment.
+template <coterie::detail::environment Environment, class Duration>
+[[nodiscard]] expected<ulid, id_error> generate_ulid_at(const Environment& env,
+                                                        std::chrono::sys_time<Duration> t);
+
+/// Makes a version 7 UUID of a time and of the entropy of a test_environment.
+template <coterie::detail::environment Environment, class Duration>
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(const Environment& env,
+                                                           std::chrono::sys_time<Duration> t);
+
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
 
-template <class Id, class Duration, class Compose>
-expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose compose) {
-    // A time such as sys_seconds::max() would overflow as milliseconds. `compose` checks the exact limit.
-    const double seconds = std::chrono::duration<double>(t.time_since_epoch()).count();
-    if (seconds < 0) return unexpected(id_error{id_errc::before_epoch});
-    if (!(seconds < 1e12)) return unexpected(id_error{id_errc::time_exhausted});
+struct entropy_of_this_thread {
+    static expected<void, entropy_errc> fill(std::span<std::byte> out) {
+        return with_this_threads(&thread_generators::entropy,
+                                 [out](os_entropy& entropy) { return entropy.fill(out); });
+    }
+};
 
+template <class Id, class Entropy, class Duration, class Compose>
+expected<Id, id_error> compose_at(const Entropy& entropy, std::chrono::sys_time<Duration> t,
+                                  Compose compose) {
     std::array<std::byte, 10> random{};
-    const auto fill = [&random](os_entropy& entropy) { return entropy.fill(random); };
-    if (!with_this_threads(&thread_generators::entropy, fill).has_value())
-        return unexpected(id_error{id_errc::no_entropy});
-    const auto made = compose(std::chrono::time_point_cast<std::chrono::milliseconds>(t), random);
+    if (!entropy.fill(random).has_value()) return unexpected(id_error{id_errc::no_entropy});
+    const auto made = compose(whole_milliseconds(t), random);
     if (!made.has_value()) return unexpected(id_error{made.error()});
     return *made;
 }
@@ -56,12 +71,24 @@ expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose com
 
 template <class Duration>
 expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t) {
-    return detail::compose_at<ulid>(t, ulid::compose);
+    return detail::compose_at<ulid>(detail::entropy_of_this_thread(), t, ulid::compose);
 }
 
 template <class Duration>
 expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t) {
-    return detail::compose_at<uuid>(t, uuid::compose_v7);
+    return detail::compose_at<uuid>(detail::entropy_of_this_thread(), t, uuid::compose_v7);
+}
+
+template <coterie::detail::environment Environment, class Duration>
+expected<ulid, id_error> generate_ulid_at(const Environment& env,
+                                          std::chrono::sys_time<Duration> t) {
+    return detail::compose_at<ulid>(env, t, ulid::compose);
+}
+
+template <coterie::detail::environment Environment, class Duration>
+expected<uuid, id_error> generate_uuid_v7_at(const Environment& env,
+                                             std::chrono::sys_time<Duration> t) {
+    return detail::compose_at<uuid>(env, t, uuid::compose_v7);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id

@@ -19,6 +19,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -29,6 +30,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fork.hpp>
@@ -171,6 +173,13 @@ public:
     snowflake_generator(LayoutTag, Lease lease, Mark mark, const snowflake_options& options = {})
         : snowflake_generator(std::forward<Lease>(lease), options, Clock(),
                               std::forward<Mark>(mark)) {}
+
+    /// Does the same with the clock and the sleeper of a test_environment.
+    template <coterie::detail::environment_with<Clock> Environment, std::same_as<Layout> LayoutTag>
+    snowflake_generator(const Environment& env, LayoutTag, Lease lease, Mark mark = Mark(),
+                        const snowflake_options& options = {})
+        : snowflake_generator(std::forward<Lease>(lease), options, env.wall_clock(),
+                              std::forward<Mark>(mark), env) {}
 
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
@@ -422,6 +431,12 @@ template <snowflake_layout Layout, lease_source Lease, high_water_mark Mark>
 snowflake_generator(Layout, Lease&&, Mark&&, const snowflake_options& = {})
     -> snowflake_generator<Layout, system_clock, detail::deduced_lease<Lease>,
                            detail::deduced_mark<Mark>>;
+
+template <coterie::detail::environment Environment, snowflake_layout Layout, lease_source Lease,
+          high_water_mark Mark = no_mark>
+snowflake_generator(const Environment&, Layout, Lease&&, Mark&& = {}, const snowflake_options& = {})
+    -> snowflake_generator<Layout, typename Environment::wall_clock_type,
+                           detail::deduced_lease<Lease>, detail::deduced_mark<Mark>, Environment>;
 
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>

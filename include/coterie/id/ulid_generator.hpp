@@ -15,6 +15,7 @@
 #include <span>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -45,6 +46,11 @@ public:
         : engine_(options, std::forward<Clock>(clock), std::forward<Entropy>(entropy),
                   std::forward<Sleeper>(sleeper)) {}
 
+    /// Takes the clock, the entropy and the sleeper from a test_environment: `id::ulid_generator ids(env)`.
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit ulid_generator(const Environment& env, const ulid_options& options = {}) noexcept
+        : ulid_generator(options, env.wall_clock(), env, env) {}
+
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
     [[nodiscard]] expected<ulid, id_error> next() { return engine_.template next<shape>(); }
 
@@ -73,5 +79,11 @@ private:
 
     detail::monotonic_engine<Clock, Entropy, Sleeper> engine_;
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <coterie::detail::environment Environment>
+ulid_generator(const Environment&, const ulid_options& = {})
+    -> ulid_generator<typename Environment::wall_clock_type, Environment, Environment>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id

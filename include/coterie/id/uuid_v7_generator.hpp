@@ -20,6 +20,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/os_entropy.hpp>
@@ -71,6 +72,11 @@ public:
           method_(options.method) {
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
+
+    /// Takes the clock, the entropy and the sleeper from a test_environment: `id::uuid_v7_generator ids(env)`.
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit uuid_v7_generator(const Environment& env, const uuid_v7_options& options = {}) noexcept
+        : uuid_v7_generator(options, env.wall_clock(), env, env) {}
 
     /// Returns the next id. It may wait, at most options.clock.max_wait, if the policy says so.
     [[nodiscard]] expected<uuid, id_error> next() {
@@ -127,5 +133,11 @@ private:
     detail::monotonic_engine<Clock, Entropy, Sleeper> engine_;
     uuid_v7_method method_;
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <coterie::detail::environment Environment>
+uuid_v7_generator(const Environment&, const uuid_v7_options& = {})
+    -> uuid_v7_generator<typename Environment::wall_clock_type, Environment, Environment>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id

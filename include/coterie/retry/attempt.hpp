@@ -9,8 +9,10 @@
 #include <optional>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/sleeper.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/retry_state.hpp>
@@ -72,7 +74,8 @@ struct retry_error {
 
 /// The clock, sleeper, random generator, budget and observer of a call.
 ///
-/// All of them must outlive the call. Without a budget, retries are not limited.
+/// All of them must outlive the call. Without a budget, retries are not limited. A test_environment can
+/// be all of the first three: `retry_environment{env, env, env, budget}`.
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
           budget Budget = no_budget, observer Observer = no_observer>
 struct retry_environment {
@@ -81,6 +84,42 @@ struct retry_environment {
     Random& random;
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// A retry_environment with copies of a test_environment, for a call that outlasts the function that began it.
+template <class Environment>
+struct owned_environment {
+    explicit owned_environment(const Environment& env) : clock(env), sleeper(env), random(env) {}
+
+    Environment clock;
+    Environment sleeper;
+    Environment random;
+    no_budget& budget = endless_budget;
+    no_observer& observer = nobody;
+};
+
+}  // namespace detail
+
+// The destructor carries the warning, because compilers ignore a deprecated class when they deduce its arguments.
+template <monotonic_clock Clock, class Sleeper, random_bit_generator Random, budget Budget,
+          observer Observer>
+    requires(!sleeper_fits<Sleeper, Clock&>)
+struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
+    Clock& clock;
+    Sleeper& sleeper;
+    Random& random;
+    Budget& budget = detail::endless_budget;
+    Observer& observer = detail::nobody;
+
+    COTERIE_DETAIL_DEPRECATED(
+        "A manual clock stands still during a real sleep, so no deadline comes. Use "
+        "coterie::test_environment, or manual_sleeper.")
+    constexpr ~retry_environment() {
+    }  // NOLINT(modernize-use-equals-default): a trivial one would not warn
 };
 
 #if COTERIE_DETAIL_AGGREGATE_GUIDES

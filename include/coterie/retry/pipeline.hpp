@@ -18,6 +18,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>  // IWYU pragma: export
@@ -89,6 +90,35 @@ public:
     template <backoff_policy Backoff, class... Parts>
     void start(const retry_policy<Backoff>&&, deadline,
                const retry_environment<Parts...>&) const = delete;
+
+    /// Makes a call in a test_environment, whose time advances instead of a wait.
+    template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
+              class Classify>
+    [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
+                            const Environment& env, Operation&& operation,
+                            Classify&& classify) const {
+        return call(policy, until, retry_environment{env, env, env}, operation, classify);
+    }
+
+    /// Makes a call in a test_environment, as a coroutine that does not suspend for a backoff.
+    template <template <class...> class Task, class Result, backoff_policy Backoff,
+              coterie::detail::environment Environment, class Operation, class Classify>
+    [[nodiscard]] auto call_async(const retry_policy<Backoff>& policy, deadline until,
+                                  const Environment& env, Operation operation,
+                                  Classify classify) const {
+        return detail::await_attempts<Task, Result, detail::guarded<Result>>(
+            policy, until, detail::owned_environment(env), gates_, std::move(operation),
+            std::move(classify));
+    }
+
+    /// Begins a call in a test_environment, whose time you advance.
+    template <backoff_policy Backoff, coterie::detail::environment Environment>
+    [[nodiscard]] auto start(const retry_policy<Backoff>& policy, deadline until,
+                             const Environment& env) const {
+        return call_state(policy, until, detail::owned_environment(env), gates_);
+    }
+    template <backoff_policy Backoff, coterie::detail::environment Environment>
+    void start(const retry_policy<Backoff>&&, deadline, const Environment&) const = delete;
 
 private:
     std::tuple<Gates...> gates_;

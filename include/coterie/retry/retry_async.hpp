@@ -14,6 +14,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/deadline.hpp>
@@ -43,8 +44,13 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
         }
         const auto& error = result.error();
         if (const auto next = call.on_error(error, failure(classify(error)))) {
-            const bool is_time = co_await here.sleeper.sleep_until(*next);
-            if (!is_time) call.cancel();
+            if constexpr (coterie::detail::environment<
+                              std::remove_cvref_t<decltype(here.sleeper)>>) {
+                here.sleeper.sleep_until(*next);
+            } else {
+                const bool is_time = co_await here.sleeper.sleep_until(*next);
+                if (!is_time) call.cancel();
+            }
         }
         if (!call.begin_attempt())
             co_return detail::last_error<failed>(call, std::move(result.error()));
@@ -67,6 +73,17 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
     Classify classify) {
     return detail::await_attempts<Task, Result, Result>(
         std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
+}
+
+/// Does the same in a test_environment. The coroutine advances its time, and does not suspend for a backoff.
+template <template <class...> class Task, class Result, backoff_policy Backoff,
+          coterie::detail::environment Environment, class Operation, class Classify>
+[[nodiscard]] Task<detail::retried<Result>> retry_async(retry_policy<Backoff> policy,
+                                                        deadline until, const Environment& env,
+                                                        Operation operation, Classify classify) {
+    return detail::await_attempts<Task, Result, Result>(
+        std::move(policy), until, detail::owned_environment(env), std::tuple(),
+        std::move(operation), std::move(classify));
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

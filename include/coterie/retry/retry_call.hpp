@@ -15,6 +15,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/environment.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/attempt.hpp>  // IWYU pragma: export
 #include <coterie/retry/backoff.hpp>
@@ -71,6 +72,14 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
     using result = std::invoke_result_t<Operation&, attempt>;
     call_state call(policy, until, here);
     return detail::make_attempts<result>(call, here.sleeper, operation, classify);
+}
+
+/// Does the same in a test_environment, whose time advances instead of a wait.
+template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
+          class Classify>
+[[nodiscard]] auto retry_call(const retry_policy<Backoff>& policy, deadline until,
+                              const Environment& env, Operation&& operation, Classify&& classify) {
+    return retry::retry_call(policy, until, retry_environment{env, env, env}, operation, classify);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// Each form of a retried call in a test_environment.
+
+#include <chrono>
+#include <cstdint>
+
+#include <coterie/core/expected.hpp>
+#include <coterie/core/test_environment.hpp>
+#include <coterie/retry/backoff.hpp>
+#include <coterie/retry/deadline.hpp>
+#include <coterie/retry/error.hpp>
+#include <coterie/retry/pipeline.hpp>
+#include <coterie/retry/retry_async.hpp>
+#include <coterie/retry/retry_call.hpp>
+#include <coterie/retry/retry_state.hpp>
+
+#include "retry/tasks.hpp"
+#include "support/catch.hpp"
+
+using namespace coterie;
+using std::chrono::hours;
+
+namespace {
+
+using response = expected<int, int>;
+
+// Attempts begin after 0, 7, 14, 21 and 28 hours. The sixth would begin after the deadline of 30 hours.
+constexpr retry::retry_policy<retry::constant_backoff<>> policy{.backoff = {hours(7)},
+                                                                .max_attempts = 100};
+
+response unavailable(retry::attempt) { return coterie::unexpected(503); }
+test::task<response> await_unavailable(retry::attempt a) { co_return unavailable(a); }
+retry::failure transient(int) { return retry::error_class::transient; }
+
+}  // namespace
+
+TEST_CASE("each form of a call meets its deadline in the time of an environment") {
+    const test_environment env(1);
+    const auto until = retry::deadline::in(hours(30), env.now());
+    const retry::pipeline<> gates;
+    const auto check = [](const auto& result) {
+        CHECK(result.error().reason == retry::stop_reason::deadline);
+        CHECK(result.error().attempts == 5);
+    };
+    SECTION("retry_call") { check(retry::retry_call(policy, until, env, unavailable, transient)); }
+    SECTION("call") { check(gates.call(policy, until, env, unavailable, transient)); }
+    SECTION("retry_async") {
+        check(retry::retry_async<test::task, response>(policy, until, env, await_unavailable,
+                                                       transient)
+                  .result());
+    }
+    SECTION("call_async") {
+        check(
+            gates.call_async<test::task, response>(policy, until, env, await_unavailable, transient)
+                .result());
+    }
+    SECTION("start") {
+        auto call = gates.start(policy, until, test_environment(env));
+        while (call.begin_attempt()) {
+            if (const auto next = call.on_error(503, transient(503))) env.sleep_until(*next);
+        }
+    }
+    CHECK(env.elapsed() == hours(28));
+}
+
+TEST_CASE("the seed of an environment decides the jitter") {
+    const auto time_of_call = [](std::uint64_t seed) {
+        const test_environment env(seed);
+        CHECK_FALSE(retry::retry_call(retry::retry_policy<>(), {}, env, unavailable, transient)
+                        .has_value());
+        return env.elapsed();
+    };
+    const auto first = time_of_call(1);
+    CHECK(time_of_call(1) == first);
+    CHECK(time_of_call(2) != first);
+}
