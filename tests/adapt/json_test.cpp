@@ -249,3 +249,13 @@ TEST_CASE("a failed read changes nothing, and throws an exception of nlohmann-js
     CHECK_THROWS_AS(json::parse(R"({"per_second":9,"burst":0})").get_to(rate), json::exception);
     CHECK(rate.per_second == 5);
 }
+
+TEST_CASE("a Snowflake id of 53 bits is also read from a number") {
+    using safe_id = id::snowflake<id::layouts::js_safe53>;
+    const auto largest = json::parse("9007199254740991").get<safe_id>();
+    CHECK(largest.value() == 9'007'199'254'740'991);
+    CHECK(json(largest).dump() == R"("9007199254740991")");
+    CHECK(error_of<safe_id>("9007199254740992") == "expected a Snowflake id, got 9007199254740992");
+    CHECK(error_of<safe_id>("-1") == "expected a Snowflake id, got -1");
+    CHECK(error_of<safe_id>("1.5") == "expected a Snowflake id as a string, got 1.5");
+}

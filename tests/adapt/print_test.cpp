@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <iomanip>
 #include <optional>
+#include <ostream>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -34,6 +35,7 @@
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/extreme_register.hpp>
@@ -295,3 +297,34 @@ TEST_CASE("a user's types without a text form stay the user's to print") {
     STATIC_REQUIRE_FALSE(has_to_string<crdt::g_counter<>*>);
     STATIC_REQUIRE(fmt::is_range<crdt::g_set<own_errc>, char>::value);
 }
+
+TEST_CASE("a result prints its value or its error, also in a failed assertion") {
+    using Catch::Detail::stringify;
+    using coterie::expected;
+    CHECK(stringify(id::ulid::parse("01ARZ3NDEKTSV4RRFFQ69G5FAV")) == "01ARZ3NDEKTSV4RRFFQ69G5FAV");
+    CHECK(stringify(id::ulid::parse("01")) == "error: wrong length at position 2");
+    CHECK(stringify(causality::vector_clock<>().increment(ann)) == "1.1:1");
+    CHECK(stringify(expected<void, coterie::parse_error>()) == "ok");
+    CHECK(stringify(expected<std::monostate, coterie::parse_error>()) == "ok");
+
+    using failed = retry::retry_error<int>;
+    expected<std::error_code, failed> retried;
+    CHECK(stringify(retried) == "system:0");
+    retried = coterie::unexpected(failed{503, retry::stop_reason::deadline, 2});
+    CHECK(stringify(retried) == "error: " + coterie::to_string(retried.error()));
+}
+
+namespace with_own_operator {
+
+template <class T, class E>
+std::ostream& operator<<(std::ostream& out, const coterie::expected<T, E>&) {
+    return out << "mine";
+}
+
+TEST_CASE("a program's own operator for results takes precedence") {
+    std::ostringstream out;
+    out << id::ulid::parse("01");
+    CHECK(out.str() == "mine");
+}
+
+}  // namespace with_own_operator

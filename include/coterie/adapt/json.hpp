@@ -6,10 +6,12 @@
 //   nlohmann::json reply = {{"id", id}, {"version", clock}, {"cart", cart}};
 //   auto policy = config.at("retry").get<retry::retry_policy<>>();
 //
-// Ids and clocks are written and read. A Snowflake is a string, because JavaScript rounds numbers above 2^53. A CRDT is
-// only written: its value without the metadata cannot be merged. The options of the retry module are only read, and a
-// missing key keeps its default. Reading throws adapt::json_error, which names the key, and then changes nothing.
-// Needs nlohmann-json 3.11 or later.
+// Ids and clocks are written and read. A Snowflake is a string, because JavaScript rounds numbers above 2^53. One of at
+// most 53 bits is also read from a number.
+//
+// A CRDT is only written: its value without the metadata cannot be merged. The options of the retry module are
+// only read, and a missing key keeps its default. Reading throws adapt::json_error, which names the key, and then changes
+// nothing. Needs nlohmann-json 3.11 or later.
 
 #include <utility>
 

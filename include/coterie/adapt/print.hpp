@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// `to_string` and `<<` for the values of the library: ids, clocks, CRDTs, quorum values, enums and errors.
+// `to_string` and `<<` for the values of the library: ids, clocks, CRDTs, quorum values, enums and errors. `<<` also
+// prints a result, and so do failed assertions of Catch2 and GoogleTest.
 //
 //   std::cout << id << ' ' << clock << '\n';        // 01ARZ3NDEKTSV4RRFFQ69G5FAV {"ann": 2, "bob": 1}
 //   log(coterie::to_string(cart));                  // {"apples": 3}
@@ -9,11 +10,13 @@
 // adapt/fmt.hpp and adapt/format.hpp give the same texts to {fmt} and std::format. The texts are for people: a CRDT
 // shows its value without its metadata. Use the codecs (core/wire.hpp) to store or send a value.
 
+#include <concepts>
 #include <ostream>
 #include <string>
 #include <string_view>
 
 #include <coterie/adapt/detail/value_text.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -29,6 +32,28 @@ template <detail::printable_value T>
 std::ostream& operator<<(std::ostream& out, const T& x) {
     detail::with_value_text(x, [&out](std::string_view text) { out << text; });
     return out;
+}
+
+/// Writes the value of a result, "ok" if the value has no text, or "error: " and the error.
+///
+/// The parameter is no `expected<T, E>`, so that a program's own operator for all results takes precedence.
+template <class Result, class T = typename Result::value_type,
+          class E = typename Result::error_type>
+    requires std::same_as<Result, expected<T, E>> &&
+             (detail::printable_value<E> || detail::printable_value<T>)
+std::ostream& operator<<(std::ostream& out, const Result& result) {
+    detail::text_writer writer;
+    if (!result.has_value()) {
+        writer("error: ");
+        detail::put_error(writer, result.error());
+    } else if constexpr (detail::printable_part<T>) {
+        writer(*result);
+    } else if constexpr (requires { out << *result; }) {
+        return out << *result;
+    } else {
+        writer("ok");
+    }
+    return out << writer.text;
 }
 
 // --- details ---------------------------------------------------------------------------------------

@@ -23,8 +23,12 @@
 #include <cstdint>
 #include <limits>
 #include <string_view>
+#include <type_traits>
 
+#include <coterie/core/assert.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/error.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
@@ -60,6 +64,42 @@ constexpr layout_field sequence(unsigned bits, std::string_view name = "sequence
 }
 
 }  // namespace field
+
+/// The epoch of a layout that a program sets once at its start, for example from its configuration:
+///
+///   struct orders : id::layouts::twitter {
+///       static inline id::configured_epoch epoch;
+///   };
+///   const auto accepted = orders::epoch.set(config.epoch);
+///
+/// All processes that ever make ids of the layout need the same epoch, because another epoch gives the same ids at
+/// another time. Thread safety: call `set` before threads use the layout.
+class configured_epoch {
+public:
+    /// Sets the epoch, rounded down to milliseconds. Requires: no other epoch was set.
+    /// Errors: before_epoch before 1970, time_exhausted after the year 10889.
+    template <class Duration>
+    [[nodiscard]] expected<void, id_errc> set(std::chrono::sys_time<Duration> t) noexcept {
+        const sys_milliseconds epoch = detail::whole_milliseconds(t);
+        const auto unix_ms = detail::unix_ms48(epoch);
+        if (!unix_ms.has_value()) return unexpected(unix_ms.error());
+        COTERIE_ASSERT((epoch_ == unset || epoch_ == epoch) && "a configured_epoch never changes");
+        epoch_ = epoch;
+        return {};
+    }
+
+    /// Returns the epoch. Requires: it was set.
+    operator sys_milliseconds()
+        const noexcept {  // NOLINT(google-explicit-constructor): it stands for a constant
+        COTERIE_ASSERT(epoch_ != unset && "call epoch.set() before you use the layout");
+        return epoch_;
+    }
+
+private:
+    static constexpr sys_milliseconds unset = sys_milliseconds::min();
+
+    sys_milliseconds epoch_ = unset;
+};
 
 namespace detail {
 
@@ -121,12 +161,33 @@ template <class Layout>
 inline constexpr std::int64_t unit_ms =
     std::chrono::duration_cast<std::chrono::milliseconds>(typename Layout::unit(1)).count();
 
+/// Returns the epoch in milliseconds since 1970.
+template <class Layout>
+constexpr std::int64_t epoch_ms() noexcept {
+    const sys_milliseconds epoch = Layout::epoch;
+    return epoch.time_since_epoch().count();
+}
+
+template <class Layout>
+concept has_constant_epoch =
+    requires { typename std::integral_constant<std::int64_t, epoch_ms<Layout>()>; };
+
+/// Returns the latest epoch that the layout can have, for checks at compile time.
+template <class Layout>
+consteval std::int64_t latest_epoch_ms() {
+    if constexpr (has_constant_epoch<Layout>) {
+        return epoch_ms<Layout>();
+    } else {
+        return static_cast<std::int64_t>(ones(48));
+    }
+}
+
 /// Whether the end of the time field is a time that sys_milliseconds can say.
 template <class Layout>
 consteval bool time_fits() {
     const std::uint64_t units = ones(role_bits<Layout>(field_role::timestamp));
     constexpr auto most = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
-    const auto epoch = static_cast<std::uint64_t>(Layout::epoch.time_since_epoch().count());
+    const auto epoch = static_cast<std::uint64_t>(latest_epoch_ms<Layout>());
     return units <= (most - epoch) / static_cast<std::uint64_t>(unit_ms<Layout>);
 }
 
@@ -157,8 +218,11 @@ struct layout_check {
     static_assert(detail::unit_ms<L> >= 1 &&
                       std::chrono::milliseconds(detail::unit_ms<L>) == typename L::unit(1),
                   "the unit of a layout is a whole number of milliseconds");
-    static_assert(sys_milliseconds(L::epoch) >= sys_milliseconds{},
-                  "a layout begins in 1970 or later");
+    static_assert(detail::has_constant_epoch<L> ||
+                      std::same_as<decltype(L::epoch), configured_epoch>,
+                  "for an epoch that is no constant, declare `static inline id::configured_epoch "
+                  "epoch;` and call epoch.set(t)");
+    static_assert(detail::latest_epoch_ms<L>() >= 0, "a layout begins in 1970 or later");
     static_assert(detail::time_fits<L>(),
                   "the layout's time field ends later than its type can say");
 

@@ -32,8 +32,10 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/detail/blob.hpp>
 #include <coterie/id/detail/decimal.hpp>
 #include <coterie/id/detail/field_places.hpp>
+#include <coterie/id/detail/streams.hpp>
 #include <coterie/id/error.hpp>
 #include <coterie/id/layout.hpp>
 
@@ -101,6 +103,17 @@ public:
     [[nodiscard]] static constexpr expected<snowflake, parse_error> from_bytes(
         std::span<const std::byte, 8> bytes) noexcept;
 
+    /// Makes an id of bytes of unchecked length, such as a vector, a string or a database blob.
+    /// Errors: wrong_length, out_of_range.
+    template <detail::blob<8> Blob>
+    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const Blob& blob) noexcept {
+        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    }
+    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const void* data,
+                                                                     std::size_t size) noexcept {
+        return detail::id_of_blob<snowflake, 8>(data, size);
+    }
+
     /// Makes the id of a time, a node and a sequence number. The time is rounded down to the layout's unit. If the
     /// layout has several node fields, the node is their bits side by side. Pass 0 for a field that the layout does
     /// not have.
@@ -122,6 +135,22 @@ public:
         requires(sorts_by_time)
     {
         return compose(t, detail::ones(node_bits), detail::ones(sequence_bits));
+    }
+
+    /// `min_at` and `max_at` also take a time in any other unit, and round it down.
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> min_at(
+        std::chrono::sys_time<Duration> t) noexcept
+        requires(sorts_by_time)
+    {
+        return min_at(detail::whole_milliseconds(t));
+    }
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> max_at(
+        std::chrono::sys_time<Duration> t) noexcept
+        requires(sorts_by_time)
+    {
+        return max_at(detail::whole_milliseconds(t));
     }
 
     /// Returns the time when the id was made, by the clock of its maker, in the layout's unit.
@@ -213,6 +242,9 @@ private:
 
 namespace detail {
 
+template <class Layout>
+inline constexpr bool is_id<snowflake<Layout>> = true;
+
 struct unchecked {
     template <class Layout>
     static constexpr snowflake<Layout> make(std::uint64_t value) noexcept {
@@ -293,7 +325,7 @@ constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes
 template <snowflake_layout Layout>
 constexpr expected<snowflake<Layout>, id_errc> snowflake<Layout>::compose(
     sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept {
-    constexpr sys_milliseconds epoch = Layout::epoch;
+    const sys_milliseconds epoch = Layout::epoch;
     if (t < epoch) return unexpected(id_errc::before_epoch);
     const auto units = static_cast<std::uint64_t>((t - epoch).count()) /
                        static_cast<std::uint64_t>(detail::unit_ms<Layout>);

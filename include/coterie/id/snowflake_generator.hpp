@@ -266,8 +266,6 @@ private:
     static constexpr std::uint64_t sequence_mask = detail::ones(sequence_bits);
     static constexpr std::uint64_t max_unit = detail::ones(id_type::timestamp_bits);
     static constexpr auto unit_ms = static_cast<std::uint64_t>(detail::unit_ms<Layout>);
-    static constexpr std::int64_t epoch_ms =
-        sys_milliseconds(Layout::epoch).time_since_epoch().count();
 
     /// (time, sequence) as one number: the time above, the sequence below. This one is never used, so that
     /// the number after every used one exists.
@@ -278,6 +276,8 @@ private:
     static constexpr std::uint64_t no_unit = std::numeric_limits<std::uint64_t>::max();
 
     using cell = typename Sharing::template cell<std::uint64_t>;
+
+    static constexpr std::int64_t epoch_ms() noexcept { return detail::epoch_ms<Layout>(); }
 
     /// The word that holds one more than the last number. It only grows. Requires: `adopt` has succeeded once.
     [[nodiscard]] auto& word() noexcept {
@@ -324,7 +324,7 @@ private:
     /// When a unit begins, in milliseconds since 1970, or the last that the type can say.
     static constexpr std::int64_t begin_of(std::uint64_t unit) noexcept {
         constexpr auto most = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
-        const std::uint64_t ms = static_cast<std::uint64_t>(epoch_ms) + unit * unit_ms;
+        const std::uint64_t ms = static_cast<std::uint64_t>(epoch_ms()) + unit * unit_ms;
         return static_cast<std::int64_t>(ms < most ? ms : most);
     }
 
@@ -347,7 +347,7 @@ private:
         constexpr auto per_ms =
             static_cast<std::uint64_t>(duration(std::chrono::milliseconds(1)).count());
         constexpr std::uint64_t per_unit = unit_ms * per_ms;
-        constexpr std::uint64_t epoch = static_cast<std::uint64_t>(epoch_ms) * per_ms;
+        const std::uint64_t epoch = static_cast<std::uint64_t>(epoch_ms()) * per_ms;
         const std::uint64_t lag = static_cast<std::uint64_t>(clock_.lag_ms()) * per_ms;
         // Modulo 2^64, where the times of a clock and what the tolerance adds to them are all different.
         const std::uint64_t begin = epoch + unit * per_unit - lag;
@@ -479,8 +479,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     if (!mark.has_value()) return refuse(id_errc::mark_failed);
     const std::int64_t mark_ms = mark->time_since_epoch().count();
     std::uint64_t unit = 0;
-    if (mark_ms > epoch_ms) {
-        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms) + unit_ms - 1) / unit_ms;
+    if (mark_ms > epoch_ms()) {
+        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
     }
     if (unit > max_unit) return refuse(id_errc::time_exhausted);
 
@@ -521,9 +521,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
     bool settled = clock_.lag_ms() == 0;  // whether `now` is precise, and later than `next`
     for (;;) {
         const std::int64_t ms = ms_of(now);
-        const bool is_before_epoch = ms < epoch_ms;
+        const bool is_before_epoch = ms < epoch_ms();
         const std::uint64_t unit_now =
-            is_before_epoch ? 0 : static_cast<std::uint64_t>(ms - epoch_ms) / unit_ms;
+            is_before_epoch ? 0 : static_cast<std::uint64_t>(ms - epoch_ms()) / unit_ms;
 
         // max(now, last + 1), and never a question whether the two are equal. After `adopt` the word may be
         // below the floor.

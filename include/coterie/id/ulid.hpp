@@ -14,6 +14,7 @@
 
 #include <array>
 #include <bit>
+#include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -27,7 +28,9 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/detail/blob.hpp>
 #include <coterie/id/detail/crockford.hpp>
+#include <coterie/id/detail/streams.hpp>
 #include <coterie/id/detail/text128.hpp>
 #include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/error.hpp>
@@ -56,6 +59,17 @@ public:
     /// Makes a ULID of its 16 bytes, big-endian. Any 16 bytes are a ULID.
     [[nodiscard]] static constexpr ulid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
+    /// Makes an id of bytes of unchecked length, such as a vector, a string or a database blob.
+    /// Errors: wrong_length.
+    template <detail::blob<16> Blob>
+    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const Blob& blob) noexcept {
+        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    }
+    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const void* data,
+                                                                std::size_t size) noexcept {
+        return detail::id_of_blob<ulid, 16>(data, size);
+    }
+
     /// Makes a ULID of two words: bits 127 to 64, and 63 to 0.
     [[nodiscard]] static constexpr ulid from_words(std::uint64_t high, std::uint64_t low) noexcept;
 
@@ -70,6 +84,21 @@ public:
     /// Returns the largest id of a millisecond: the end of a search by time, included.
     /// Errors: before_epoch, time_exhausted.
     [[nodiscard]] static constexpr expected<ulid, id_errc> max_at(sys_milliseconds t) noexcept;
+
+    /// `min_at` and `max_at` also take a time in any other unit, and round it down.
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<ulid, id_errc> min_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return min_at(detail::whole_milliseconds(t));
+    }
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<ulid, id_errc> max_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return max_at(detail::whole_milliseconds(t));
+    }
+
+    /// Returns whether all bits are zero, as in a default id.
+    [[nodiscard]] constexpr bool is_nil() const noexcept { return bits_ == detail::bits128(); }
 
     /// Returns the time when the id was made, by the clock of its maker. (Calendar functions of <chrono> end in the
     /// year 32767.)
@@ -116,6 +145,9 @@ consteval ulid operator""_ulid(const char* text, std::size_t size) {
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+template <>
+inline constexpr bool is_id<ulid> = true;
 
 /// The text of a ULID (text128.hpp).
 struct ulid_text {

@@ -29,7 +29,9 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 #include <coterie/id/bits128.hpp>
+#include <coterie/id/detail/blob.hpp>
 #include <coterie/id/detail/hex.hpp>
+#include <coterie/id/detail/streams.hpp>
 #include <coterie/id/detail/text128.hpp>
 #include <coterie/id/detail/text_x86.hpp>
 #include <coterie/id/error.hpp>
@@ -78,6 +80,17 @@ public:
     /// Makes a UUID of its 16 bytes, big-endian. Any 16 bytes are a UUID of some kind.
     [[nodiscard]] static constexpr uuid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
+    /// Makes an id of bytes of unchecked length, such as a vector, a string or a database blob.
+    /// Errors: wrong_length.
+    template <detail::blob<16> Blob>
+    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const Blob& blob) noexcept {
+        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    }
+    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const void* data,
+                                                                std::size_t size) noexcept {
+        return detail::id_of_blob<uuid, 16>(data, size);
+    }
+
     /// Makes a UUID of two words: bits 127 to 64, and 63 to 0.
     [[nodiscard]] static constexpr uuid from_words(std::uint64_t high, std::uint64_t low) noexcept;
 
@@ -99,6 +112,21 @@ public:
     /// Returns the largest version 7 UUID of a millisecond: the end of a search by time, included.
     /// Errors: before_epoch, time_exhausted.
     [[nodiscard]] static constexpr expected<uuid, id_errc> max_at(sys_milliseconds t) noexcept;
+
+    /// `min_at` and `max_at` also take a time in any other unit, and round it down.
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<uuid, id_errc> min_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return min_at(detail::whole_milliseconds(t));
+    }
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<uuid, id_errc> max_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return max_at(detail::whole_milliseconds(t));
+    }
+
+    /// Returns whether all bits are zero, as in a default id.
+    [[nodiscard]] constexpr bool is_nil() const noexcept { return bits_ == detail::bits128(); }
 
     /// Returns the family of the UUID.
     [[nodiscard]] constexpr uuid_variant variant() const noexcept;
@@ -163,6 +191,9 @@ consteval uuid operator""_uuid(const char* text, std::size_t size) {
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+template <>
+inline constexpr bool is_id<uuid> = true;
 
 /// Whether a text begins with "urn:uuid:", in any case.
 constexpr bool has_urn_prefix(std::string_view text) noexcept {

@@ -50,6 +50,10 @@ inline constexpr const char* json_noun<causality::replica_id> = "a replica id";
 template <class T>
 concept json_string = json_noun<T> != nullptr;
 
+/// A Snowflake id that may come as a number. A wider id may have been rounded on its way, which no reader can see.
+template <class T>
+concept exact_in_javascript = (T::max_value >> 53 == 0);
+
 /// A type whose text can be the key of an object.
 template <class T>
 concept json_key =
@@ -96,9 +100,12 @@ void write_json(Json& out, const T& x) {
 
 template <class Json, json_string T>
 void read_json(const json_input<Json>& in, T& x) {
-    const std::optional<T> parsed = parse_key<T>(in.text());
+    const bool is_number = exact_in_javascript<T> && in.value.is_number_integer();
+    const std::optional<T> parsed =
+        is_number ? parse_key<T>(in.value.dump()) : parse_key<T>(in.text());
     if (!parsed.has_value())
-        in.expected(std::string(json_noun<T>) + (in.value.is_string() ? "" : " as a string"));
+        in.expected(std::string(json_noun<T>) +
+                    (is_number || in.value.is_string() ? "" : " as a string"));
     x = *parsed;
 }
 

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Reads an id from bytes whose length is known only at run time.
+
+#include <concepts>
+#include <cstddef>
+#include <span>
+
+#include <coterie/core/expected.hpp>
+#include <coterie/id/error.hpp>
+
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
+
+/// Contiguous bytes or characters, unless their type says that they are exactly `Size` std::bytes.
+template <class T, std::size_t Size>
+concept blob =
+    !std::convertible_to<const T&, std::span<const std::byte, Size>> && requires(const T& bytes) {
+        requires sizeof(*bytes.data()) == 1;
+        { bytes.size() } -> std::convertible_to<std::size_t>;
+    };
+
+template <class Id, std::size_t Size>
+expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
+    if (size != Size) return wrong_length(size, Size);
+    return Id::from_bytes(
+        std::span<const std::byte, Size>(static_cast<const std::byte*>(data), Size));
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::id::detail
