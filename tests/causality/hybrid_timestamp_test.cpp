@@ -132,3 +132,32 @@ TEST_CASE("a hybrid timestamp on the wire is 8 bytes, in the order of the timest
         CHECK_FALSE(decode<hybrid_timestamp>(std::span(bytes).first(size)).has_value());
     }
 }
+
+TEST_CASE("sortable texts sort as the timestamps do, and are read back") {
+    const auto text_of = [](std::uint64_t word) {
+        return hybrid_timestamp::from_word(word).to_sortable_string();
+    };
+    CHECK(text_of(0) == "000000000000000,00000");
+    CHECK(text_of(1'770'076'800'000ULL << 16 | 7) == "001770076800000,00007");
+    CHECK(text_of(~std::uint64_t{0}) == "281474976710655,65535");
+    std::mt19937_64 random(test::seed());
+    for (unsigned i = 0; i < 64 * 64; ++i) {
+        const std::uint64_t a = random() >> i / 64;
+        const std::uint64_t b = a ^ random() >> i % 64;
+        REQUIRE((text_of(a) < text_of(b)) == (a < b));
+        REQUIRE(hybrid_timestamp::parse_sortable(text_of(a)).value().word() == a);
+    }
+}
+
+TEST_CASE("a wrong sortable text is refused with its position") {
+    const auto refusal = [](std::string_view text) {
+        return to_string(hybrid_timestamp::parse_sortable(text).error());
+    };
+    CHECK(refusal("1770076800000,7") == "wrong length at position 15");
+    CHECK(refusal("001770076800000,000007") == "wrong length at position 21");
+    CHECK(refusal("01770076800000,000007") == "invalid character at position 14");
+    CHECK(refusal("0001770076800000,0007") == "invalid character at position 15");
+    CHECK(refusal("001770076800000,00,07") == "invalid character at position 18");
+    CHECK(refusal("281474976710656,00000") == "out of range at position 0");
+    CHECK(refusal("000000000000000,65536") == "out of range at position 16");
+}

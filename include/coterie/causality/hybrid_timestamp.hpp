@@ -68,7 +68,7 @@ public:
     [[nodiscard]] static constexpr hybrid_timestamp from_bytes(
         std::span<const std::byte, 8> bytes) noexcept;
 
-    /// Writes both parts in decimal, as in "1770076800000,7". Returns: the end of the text.
+    /// Writes both parts in decimal, as in "1770076800000,7". These texts do not sort. Returns: the end of the text.
     constexpr char* to_chars(std::span<char, max_text_size> out) const noexcept;
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_string() const;
 
@@ -76,6 +76,13 @@ public:
     /// Errors: wrong_length, if a part or the comma is missing, or if the text is too long; invalid_character;
     /// not_canonical, for a leading zero; out_of_range, for more than 48 or 16 bits.
     [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse(
+        std::string_view text) noexcept;
+
+    /// Returns both parts with leading zeros, as in "001770076800000,00007". These texts sort as the timestamps do.
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_sortable_string() const;
+
+    /// Reads the text of `to_sortable_string`. Errors: wrong_length, invalid_character, out_of_range.
+    [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse_sortable(
         std::string_view text) noexcept;
 
     /// Returns the value of std::hash.
@@ -86,6 +93,8 @@ public:
     friend constexpr auto operator<=>(const hybrid_timestamp&, const hybrid_timestamp&) = default;
 
 private:
+    static constexpr std::size_t physical_digits = 15;
+
     explicit constexpr hybrid_timestamp(std::uint64_t word) noexcept : word_(word) {}
 
     std::uint64_t word_ = 0;
@@ -124,6 +133,7 @@ struct character_sink {
 /// Reads numbers off a text, up to the first error.
 struct decimal_parts {
     std::string_view text;
+    bool has_leading_zeros = false;
     std::size_t at = 0;
     std::optional<parse_error> error = std::nullopt;
 
@@ -139,9 +149,17 @@ struct decimal_parts {
         if (at == begin || (end != '\0' && at == text.size())) {
             return fail(parse_errc::wrong_length, at);
         }
-        if (text[begin] == '0' && at - begin > 1) return fail(parse_errc::not_canonical, begin);
+        if (!has_leading_zeros && text[begin] == '0' && at - begin > 1)
+            return fail(parse_errc::not_canonical, begin);
         ++at;
         return value;
+    }
+
+    constexpr expected<hybrid_timestamp, parse_error> timestamp() noexcept {
+        const std::uint64_t physical = number(hybrid_timestamp::max_physical, ',');
+        const std::uint64_t logical = number(0xFFFF, '\0');
+        if (error.has_value()) return unexpected(*error);
+        return hybrid_timestamp::from_word(physical << 16 | logical);
     }
 
 private:
@@ -167,11 +185,27 @@ constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
     if (text.size() > max_text_size) {
         return unexpected(parse_error{parse_errc::wrong_length, max_text_size});
     }
-    detail::decimal_parts parts{text};
-    const std::uint64_t physical = parts.number(max_physical, ',');
-    const std::uint64_t logical = parts.number(0xFFFF, '\0');
-    if (parts.error.has_value()) return unexpected(*parts.error);
-    return hybrid_timestamp(physical << 16 | logical);
+    return detail::decimal_parts{text}.timestamp();
+}
+
+constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse_sortable(
+    std::string_view text) noexcept {
+    if (text.size() != max_text_size) {
+        const std::size_t position = text.size() < max_text_size ? text.size() : max_text_size;
+        return unexpected(parse_error{parse_errc::wrong_length, position});
+    }
+    if (const std::size_t comma = text.find(','); comma != physical_digits) {
+        const std::size_t position = comma < physical_digits ? comma : physical_digits;
+        return unexpected(parse_error{parse_errc::invalid_character, position});
+    }
+    return detail::decimal_parts{.text = text, .has_leading_zeros = true}.timestamp();
+}
+
+COTERIE_DETAIL_CONSTEXPR std::string hybrid_timestamp::to_sortable_string() const {
+    std::string text = coterie::to_string(*this);
+    text.insert(0, physical_digits - text.find(','), '0');
+    text.insert(physical_digits + 1, max_text_size - text.size(), '0');
+    return text;
 }
 
 COTERIE_DETAIL_CONSTEXPR std::string hybrid_timestamp::to_string() const {

@@ -8,7 +8,7 @@
 //   auto event = mine.increment(me);         // something happened here
 //   mine.merge(theirs);                      // a message has arrived:
 //   mine.increment(me);                      // its receipt is an event too
-//   if ((mine <=> theirs) == std::partial_ordering::unordered) ...
+//   if (concurrent(mine, theirs)) ...
 //
 // A clock grows with the replicas that ever took part. Do not drop entries because there are too many: events that are
 // in order would look concurrent (riak_core#613). If many clients write through few servers, take
@@ -18,6 +18,8 @@
 
 #include <compare>
 #include <cstdint>
+#include <initializer_list>
+#include <string>
 #include <utility>
 
 #include <coterie/causality/dot.hpp>
@@ -46,6 +48,10 @@ public:
 
     vector_clock() = default;
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
+
+    /// Makes a clock of replicas and counters: `vector_clock{{"ann", 2}, {"bob", 1}}`. Requires: counters <= max_counter.
+    vector_clock(std::initializer_list<std::pair<Replica, std::uint64_t>> counters)
+        : events_(counters) {}
 
     /// Counts an event of `r`. Returns: the name of the event. Errors: counter_exhausted; then nothing changes.
     expected<dot<Replica>, causality_errc> increment(const Replica& r) {
@@ -80,6 +86,10 @@ public:
 private:
     version_vector<Replica> events_;
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+vector_clock(std::initializer_list<detail::named_counter>) -> vector_clock<std::string>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 

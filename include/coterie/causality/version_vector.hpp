@@ -14,8 +14,11 @@
 // Engineering 9(3), 1983.
 
 #include <compare>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -47,6 +50,13 @@ public:
 
     /// Says that two of these may be unordered, so that no CRDT sorts by them.
     static constexpr bool is_totally_ordered = false;
+
+    version_vector() = default;
+
+    /// Raises each replica to its counter: `version_vector{{"ann", 2}, {"bob", 1}}`. Requires: counters <= max_counter.
+    version_vector(std::initializer_list<std::pair<Replica, std::uint64_t>> counters) {
+        for (const auto& [replica, counter] : counters) raise(replica, counter);
+    }
 
     /// Returns the number of seen events of a replica: 0 if the replica is unknown.
     [[nodiscard]] std::uint64_t at(const Replica& r) const { return seen_.at(r); }
@@ -105,6 +115,27 @@ private:
 
     detail::counter_table<Replica> seen_;
 };
+
+/// Returns whether each of two vectors, clocks or contexts has seen an event that the other has not.
+template <class T>
+    requires(!T::is_totally_ordered) && std::three_way_comparable<T>
+[[nodiscard]] bool concurrent(const T& a, const T& b) {
+    return (a <=> b) == std::partial_ordering::unordered;
+}
+
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// Matches `{"ann", 2}` in a deduction guide. A pair with a string would also match `{0, 2}`, as a null pointer.
+struct named_counter {
+    template <std::convertible_to<std::string> Name, std::integral Counter>
+    named_counter(Name, Counter);
+};
+
+}  // namespace detail
+
+version_vector(std::initializer_list<detail::named_counter>) -> version_vector<std::string>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 
