@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <fstream>
+#include <limits>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,9 +15,12 @@
 #include <nlohmann/json.hpp>
 
 #include <coterie/core/text.hpp>
+#include <coterie/quorum/analysis.hpp>
 #include <coterie/quorum/node_set.hpp>
+#include <coterie/quorum/parse.hpp>
 #include <coterie/quorum/tally.hpp>
 
+#include "core/child.hpp"
 #include "support/catch.hpp"
 #include "support/data.hpp"
 #include "support/json.hpp"
@@ -352,4 +356,52 @@ TEST_CASE("published probabilities of reading within k versions") {
         CHECK(1 - c.miss_probability(row.at("k")) == Approx(row.at("p_within_k").get<double>()));
     }
     CHECK(nrw{100, 30, 30}.miss_probability() == Approx(1.88e-6).epsilon(.005));
+}
+
+TEST_CASE("majorities are the smallest equal quorums that meet") {
+    STATIC_REQUIRE(nrw::majority(1) == nrw{1, 1, 1});
+    STATIC_REQUIRE(nrw::majority(4) == nrw{4, 3, 3});
+    STATIC_REQUIRE(nrw::majority(5) == nrw{5, 3, 3});
+}
+
+TEST_CASE("invalid sizes give no result, and name the field") {
+    const auto check_all = [](const nrw& c, const std::string& message) {
+        const auto check = [&](auto ask) {
+            CHECK(coterie::test::broken_precondition(ask) == message);
+        };
+        const std::vector<double> up(c.n, 0.9);
+        check([&] { return c.reads_meet_writes(); });
+        check([&] { return c.writes_meet_writes(); });
+        check([&] { return c.guarantee(); });
+        check([&] { return c.read_failures_tolerated(); });
+        check([&] { return c.write_failures_tolerated(); });
+        check([&] { return c.failures_tolerated(); });
+        check([&] { return c.miss_probability(); });
+        check([&] { return c.read_availability(0.9); });
+        check([&] { return c.write_availability(0.9); });
+        check([&] { return c.availability(0.9); });
+        check([&] { return c.read_availability(up); });
+        check([&] { return c.write_availability(up); });
+        check([&] { return c.availability(up); });
+        check([&] { return c.read_rule(); });
+        check([&] { return c.write_rule(); });
+        CHECK(c.diagnose().has_fault());
+    };
+    check_all({3, 1, 4}, "w: expected 1 to n");
+    check_all({.n = 1}, "r: expected 1 to n");
+    check_all(nrw::majority(0), "n: expected 1 or more");
+}
+
+TEST_CASE("an availability needs probabilities") {
+    const auto check = [](auto ask) {
+        CHECK(coterie::test::broken_precondition(ask).find("up: expected a probability") !=
+              std::string::npos);
+    };
+    for (const double wrong : {99.9, -0.1, std::numeric_limits<double>::quiet_NaN()}) {
+        const std::array up{0.9, wrong, 0.9};
+        check([&] { return nrw().availability(wrong); });
+        check([&] { return nrw().availability(up); });
+        check([&] { return availability(parse("a + b + c").value(), up).value(); });
+    }
+    CHECK(nrw().availability(1 + 1e-15) == Approx(1));
 }

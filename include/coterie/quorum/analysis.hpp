@@ -21,6 +21,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
+#include <coterie/quorum/at_least.hpp>
 #include <coterie/quorum/cheapest.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
 #include <coterie/quorum/expression.hpp>
@@ -114,6 +115,7 @@ public:
     COTERIE_DETAIL_CONSTEXPR availability_fold(const expression& e, std::span<const double> up)
         : elements_(e.elements()), up_(up.begin(), up.end()) {
         COTERIE_ASSERT(up.size() == e.node_count());
+        for (const double p : up) require_probability(p);
         std::vector<unsigned> places(up.size(), 0);
         for (const element& each : elements_)
             if (each.is_node() && ++places[each.value] == 2) repeated_.push_back(each.value);

@@ -13,13 +13,14 @@
 #include <span>
 #include <vector>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 /// Returns the probability that at least k of the events happen.
 ///
-/// `events` has the probability of each. Complexity: k times their number; allocates k numbers.
+/// `events` has the probability of each, from 0 to 1. Complexity: k times their number; allocates k numbers.
 [[nodiscard]] constexpr double probability_of_at_least(unsigned k, std::span<const double> events);
 
 /// Returns the same for n events with one probability.
@@ -29,6 +30,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
 namespace detail {
 
+/// A computed probability may lie outside the range by its rounding errors.
+constexpr void require_probability([[maybe_unused]] double up) {
+    COTERIE_ASSERT(-1e-6 <= up && up <= 1 + 1e-6 && "up: expected a probability from 0 to 1");
+}
+
 /// As probability_of_at_least, of n events of which `probability(i)` is the i-th's.
 template <class Probability>
 constexpr double at_least(unsigned k, unsigned n, const Probability& probability) {
@@ -37,6 +43,7 @@ constexpr double at_least(unsigned k, unsigned n, const Probability& probability
     chance[0] = 1;
     for (unsigned i = 0; i < n; ++i) {
         const double p = probability(i);
+        require_probability(p);
         if (k > 0) chance[k] += unfused(chance[k - 1] * p);
         for (unsigned j = k; j-- > 1;)
             chance[j] = unfused(chance[j] * (1 - p)) + unfused(chance[j - 1] * p);

@@ -58,22 +58,39 @@ enum class read_guarantee : std::uint8_t {
 
 /// The sizes of quorums: `n` replicas, `r` answers for a read, `w` for a write.
 ///
-/// A regular type. Requires, for all members but is_valid() and diagnose(): is_valid().
+/// A regular type. Requires, for all members but is_valid(), find_bad() and diagnose(): is_valid().
 struct nrw {
     unsigned n = 3;
     unsigned r = 2;
     unsigned w = 2;
 
-    /// Returns whether R and W are between 1 and N.
-    [[nodiscard]] constexpr bool is_valid() const noexcept {
-        return 1 <= r && r <= n && 1 <= w && w <= n;
+    /// Returns the sizes with which reads and writes each wait for a majority: 5 gives N=5, R=3, W=3.
+    [[nodiscard]] static constexpr nrw majority(unsigned replicas) noexcept {
+        return {replicas, replicas / 2 + 1, replicas / 2 + 1};
     }
 
+    /// Returns a message that names an invalid size, or null if all are valid.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (n < 1) return "n: expected 1 or more";
+        if (r < 1 || r > n) return "r: expected 1 to n";
+        if (w < 1 || w > n) return "w: expected 1 to n";
+        return nullptr;
+    }
+
+    /// Returns whether R and W are between 1 and N.
+    [[nodiscard]] constexpr bool is_valid() const noexcept { return find_bad() == nullptr; }
+
     /// Returns whether R + W > N: then every read asks a node that has the last write.
-    [[nodiscard]] constexpr bool reads_meet_writes() const noexcept { return r > n - w; }
+    [[nodiscard]] constexpr bool reads_meet_writes() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return r > n - w;
+    }
 
     /// Returns whether 2W > N: then of two writes one sees the other.
-    [[nodiscard]] constexpr bool writes_meet_writes() const noexcept { return w > n - w; }
+    [[nodiscard]] constexpr bool writes_meet_writes() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return w > n - w;
+    }
 
     /// Returns what a reader can rely on, if later writes have larger versions.
     [[nodiscard]] constexpr read_guarantee guarantee(const practice& use = {}) const noexcept {
@@ -84,11 +101,20 @@ struct nrw {
     }
 
     /// Returns how many nodes may be down while reads still succeed.
-    [[nodiscard]] constexpr unsigned read_failures_tolerated() const noexcept { return n - r; }
+    [[nodiscard]] constexpr unsigned read_failures_tolerated() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return n - r;
+    }
     /// Returns how many nodes may be down while writes still succeed.
-    [[nodiscard]] constexpr unsigned write_failures_tolerated() const noexcept { return n - w; }
+    [[nodiscard]] constexpr unsigned write_failures_tolerated() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return n - w;
+    }
     /// Returns how many nodes may be down while reads and writes still succeed.
-    [[nodiscard]] constexpr unsigned failures_tolerated() const noexcept { return n - larger(); }
+    [[nodiscard]] constexpr unsigned failures_tolerated() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return n - larger();
+    }
 
     /// Returns the probability that a read misses the last `writes` writes: (C(N-W, R) / C(N, R)) ^ writes.
     ///
@@ -98,37 +124,49 @@ struct nrw {
 
     /// Returns the probability that reads succeed if each node is up with probability `up`.
     [[nodiscard]] constexpr double read_availability(double up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         return probability_of_at_least(r, n, up);
     }
     /// Returns the probability that writes succeed if each node is up with probability `up`.
     [[nodiscard]] constexpr double write_availability(double up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         return probability_of_at_least(w, n, up);
     }
     /// Returns the probability that both succeed if each node is up with probability `up`.
     [[nodiscard]] constexpr double availability(double up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         return probability_of_at_least(larger(), n, up);
     }
 
     /// Returns the same, if node i is up with probability up[i]. Requires: up.size() == n.
     [[nodiscard]] constexpr double read_availability(std::span<const double> up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(r, up);
     }
     /// \copydoc read_availability
     [[nodiscard]] constexpr double write_availability(std::span<const double> up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(w, up);
     }
     /// \copydoc read_availability
     [[nodiscard]] constexpr double availability(std::span<const double> up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(larger(), up);
     }
 
     /// Returns a rule for a tally: the sets of nodes that make a read, or a write, succeed. Requires: n <= 64.
-    [[nodiscard]] constexpr count_of read_rule() const { return {r, node_set::all(n)}; }
+    [[nodiscard]] constexpr count_of read_rule() const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return {r, node_set::all(n)};
+    }
     /// \copydoc read_rule
-    [[nodiscard]] constexpr count_of write_rule() const { return {w, node_set::all(n)}; }
+    [[nodiscard]] constexpr count_of write_rule() const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return {w, node_set::all(n)};
+    }
 
     /// Returns what is wrong with these sizes, and then notes on what may surprise. Faults come first.
     [[nodiscard]] constexpr findings diagnose(const practice& use = {}) const;
@@ -292,8 +330,6 @@ constexpr bool gains_nothing(const nrw& c) noexcept {
     return c.n % 2 == 0 && c.r >= majority && c.w >= majority && c.n > c.r && c.n > c.w;
 }
 
-constexpr nrw majorities(unsigned n) noexcept { return {n, n / 2 + 1, n / 2 + 1}; }
-
 /// The nearest configurations without the fault.
 constexpr void repair(finding& f) {
     const auto [n, r, w] = f.found_in;
@@ -304,8 +340,8 @@ constexpr void repair(finding& f) {
             f.other_repair.w = n - r + 1;
             break;
         case finding_kind::writes_miss_writes: f.repair.w = f.other_repair.w = n / 2 + 1; break;
-        case finding_kind::no_failure_allowed: f.repair = f.other_repair = majorities(n); break;
-        case finding_kind::even_n: f.repair = f.other_repair = majorities(n - 1); break;
+        case finding_kind::no_failure_allowed: f.repair = f.other_repair = nrw::majority(n); break;
+        case finding_kind::even_n: f.repair = f.other_repair = nrw::majority(n - 1); break;
         default: break;
     }
 }

@@ -302,7 +302,8 @@ constexpr staleness::staleness(const nrw& c, const M& model, std::size_t trials,
     static_assert(coterie::detail::is_arithmetic_exact<M>,
                   "with -ffast-math a seed gives other results, and infinity is no number: compile "
                   "what simulates without it");
-    COTERIE_ASSERT(c.is_valid() && c.n <= node_set::max_nodes && trials > 0);
+    COTERIE_DETAIL_REQUIRE_VALID(c);
+    COTERIE_ASSERT(c.n <= node_set::max_nodes && trials > 0);
     for (auto* const delays : {&stale_, &reads_, &writes_}) delays->reserve(trials);
     std::array<replica_delays, node_set::max_nodes> all{};
     const std::size_t at_once = detail::has_independent_replicas<M> ? all.size() / c.n : 1;
