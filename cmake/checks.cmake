@@ -175,6 +175,7 @@ coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(raft_rules ${Python3_EXECUTABLE} ${tools}/raft_rules.py)
 coterie_add_check(error_table ${Python3_EXECUTABLE} ${tools}/error_table.py)
 coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
+coterie_add_check(diagnostics ${Python3_EXECUTABLE} ${tools}/diagnostics.py --compiler ${CMAKE_CXX_COMPILER})
 coterie_add_check(format ${Python3_EXECUTABLE} ${tools}/format.py --check)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Each program of the docs is one file. GCC compiles it a quarter faster when it knows that.
@@ -201,7 +202,7 @@ coterie_add_check(
 )
 
 set_property(
-    TEST header.rules links raft_rules error_table single_include format snippets benchmarks.syntax
+    TEST header.rules links raft_rules error_table single_include diagnostics format snippets benchmarks.syntax
     APPEND PROPERTY LABELS sources
 )
 # These two take longest, so they start first.

@@ -1,0 +1,56 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSL-1.0
+"""Checks what the compiler says about tests/diagnostics/*.cpp.
+
+A line that ends in `// warning: TEXT` must get a warning with that text, and no other line may get one. Each
+`// error: TEXT`, under `#if COTERIE_MUST_FAIL`, stands for exactly one error. The library is a system header here, as
+it is after find_package, so only a warning at the user's own line counts.
+"""
+
+import argparse
+import pathlib
+import re
+import subprocess
+import sys
+
+import headers
+
+
+def problems_of(source: pathlib.Path, command: list[str]) -> list[str]:
+    """The diagnostics that a file lacks, and those that it has in excess."""
+    output = subprocess.run([*command, str(source)], capture_output=True, text=True).stderr
+    left = [line for line in output.splitlines() if re.search(r"^\S.*: (warning|(fatal )?error): ", line)]
+    problems = []
+    for number, line in enumerate(source.read_text().splitlines(), 1):
+        wanted = re.search(r"\S +// (warning|error): (.+)", line)
+        if wanted is None:
+            continue
+        kind, text = wanted.groups()
+        place = f"{source}:{number}:"
+        found = [said for said in left if f": {kind}: " in said and text in said]
+        found = [said for said in found if said.startswith(place)] if kind == "warning" else found[:1]
+        if not found:
+            problems.append(f"{place} no {kind} with '{text}'")
+        for said in found:
+            left.remove(said)
+    return problems + [f"unexpected: {said}" for said in left]
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--compiler", default="g++")
+    parser.add_argument("flags", nargs="*", default=["-std=c++23"], help="flags for the compiler, after --")
+    arguments = parser.parse_args()
+    command = [arguments.compiler, *arguments.flags, f"-isystem{headers.INCLUDE}", "-DCOTERIE_MUST_FAIL",
+               "-fsyntax-only"]
+
+    sources = sorted((headers.ROOT / "tests" / "diagnostics").glob("*.cpp"))
+    problems = [problem for source in sources for problem in problems_of(source, command)]
+    for problem in problems:
+        print(problem)
+    print(f"{len(sources)} files, {len(problems)} problems")
+    return 1 if problems or not sources else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
