@@ -3,7 +3,8 @@
 // coterie 0.4.0: the headers in one file, for Compiler Explorer and quick trials.
 // python3 tools/amalgamate.py makes this file from include/coterie. Do not edit it.
 //
-// It holds what <coterie/coterie.hpp> holds. Define a macro before the include to get another room:
+// It holds what <coterie/coterie.hpp> holds, and adapt/print.hpp and adapt/retry_on.hpp unless
+// COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another room:
 //     #define COTERIE_WITH_CHECK
 //     #define COTERIE_WITH_CONSENSUS
 //     #define COTERIE_WITH_COORDINATION
@@ -43,28 +44,34 @@
 #if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 4 || COTERIE_VERSION_PATCH != 0
 #error "The single header is coterie 0.4.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
 #endif
-#ifdef COTERIE_WITH_CHECK
+#if !defined(COTERIE_WITHOUT_ADAPT)
+#include <coterie/adapt/print.hpp>
+#endif
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
+#include <coterie/adapt/retry_on.hpp>
+#endif
+#if defined(COTERIE_WITH_CHECK)
 #include <coterie/check.hpp>
 #endif
-#ifdef COTERIE_WITH_CONSENSUS
+#if defined(COTERIE_WITH_CONSENSUS)
 #include <coterie/consensus.hpp>
 #endif
-#ifdef COTERIE_WITH_COORDINATION
+#if defined(COTERIE_WITH_COORDINATION)
 #include <coterie/coordination.hpp>
 #endif
-#ifdef COTERIE_WITH_MEMBERSHIP
+#if defined(COTERIE_WITH_MEMBERSHIP)
 #include <coterie/membership.hpp>
 #endif
-#ifdef COTERIE_WITH_PLACEMENT
+#if defined(COTERIE_WITH_PLACEMENT)
 #include <coterie/placement.hpp>
 #endif
-#ifdef COTERIE_WITH_REPLICATION
+#if defined(COTERIE_WITH_REPLICATION)
 #include <coterie/replication.hpp>
 #endif
-#ifdef COTERIE_WITH_SIM
+#if defined(COTERIE_WITH_SIM)
 #include <coterie/sim.hpp>
 #endif
-#ifdef COTERIE_WITH_TRACE
+#if defined(COTERIE_WITH_TRACE)
 #include <coterie/trace.hpp>
 #endif
 #elif defined(COTERIE_SEPARATE_COMPILATION)
@@ -213,6 +220,72 @@ inline assert_handler set_assert_handler(assert_handler handler) noexcept {
 }
 #ifdef __linux__
 #include <time.h>
+#endif
+#ifndef __GNUC__
+#include <atomic>
+#endif
+
+// <coterie/core/detail/atomic_value.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+class atomic_value {
+public:
+    atomic_value() = default;
+    explicit constexpr atomic_value(T value) noexcept : value_(value) {}
+
+    template <class Change>
+    constexpr T update(Change change) noexcept {
+        T old = load();
+        while (!compare_exchange(old, change(old))) {
+        }
+        return old;
+    }
+
+    constexpr void store(T value) noexcept {
+        update([value](T) { return value; });
+    }
+
+    [[nodiscard]] constexpr T load() noexcept {
+        if (std::is_constant_evaluated()) return value_;
+#ifdef __GNUC__
+        T loaded{};
+        __atomic_load(&value_, &loaded, __ATOMIC_SEQ_CST);
+        return loaded;
+#else
+        return std::atomic_ref(value_).load();
+#endif
+    }
+
+private:
+    constexpr bool compare_exchange(T& old, T next) noexcept {
+        if (std::is_constant_evaluated()) {
+            value_ = next;
+            return true;
+        }
+#ifdef __GNUC__
+        return __atomic_compare_exchange(&value_, &old, &next, false, __ATOMIC_SEQ_CST,
+                                         __ATOMIC_SEQ_CST);
+#else
+        return std::atomic_ref(value_).compare_exchange_strong(old, next);
+#endif
+    }
+
+    alignas(sizeof(T)) T value_{};
+};
+
+}
+
+// <coterie/core/detail/deprecated.hpp>
+#ifdef COTERIE_NO_DEPRECATION_WARNINGS
+#define COTERIE_DETAIL_DEPRECATED(advice)
+#define COTERIE_DETAIL_DEPRECATED_HEADER(successor)
+#else
+#define COTERIE_DETAIL_DEPRECATED(advice) [[deprecated(advice)]]
+#define COTERIE_DETAIL_PRAGMA(text) _Pragma(#text)
+
+#define COTERIE_DETAIL_DEPRECATED_HEADER(successor) \
+    COTERIE_DETAIL_PRAGMA(message("This header is deprecated. Use <" successor ">."))
 #endif
 #include <cstddef>
 #include <span>
@@ -1132,45 +1205,61 @@ public:
     basic_manual_clock() = default;
     explicit constexpr basic_manual_clock(TimePoint start) noexcept : now_(start) {}
 
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of a manual clock ignores advance(). Use coterie::test_environment, or a "
+        "reference: ulid_generator<manual_clock&>.")
+    basic_manual_clock(const basic_manual_clock&) = default;
+    basic_manual_clock(basic_manual_clock&&) noexcept = default;
+    basic_manual_clock& operator=(const basic_manual_clock&) = default;
+    basic_manual_clock& operator=(basic_manual_clock&&) noexcept = default;
+
     [[nodiscard]] constexpr TimePoint now() noexcept {
-        const TimePoint read = now_;
-        now_ = now_ > TimePoint::max() - per_read_ ? TimePoint::max() : now_ + per_read_;
-        return read;
+        const duration d = per_read_.load();
+        if (d == duration::zero()) return now_.load();
+        return now_.update([d](TimePoint present) {
+            return present > TimePoint::max() - d ? TimePoint::max() : present + d;
+        });
     }
 
     constexpr void set(TimePoint t) noexcept {
-        if constexpr (is_steady) COTERIE_ASSERT(t >= now_);
-        now_ = t;
+        now_.update([t]([[maybe_unused]] TimePoint present) {
+            if constexpr (is_steady) COTERIE_ASSERT(t >= present);
+            return t;
+        });
     }
 
     constexpr void advance(duration d) noexcept {
         COTERIE_ASSERT(d >= duration::zero());
-        COTERIE_ASSERT(now_ <= TimePoint::max() - d);
-        now_ += d;
+        now_.update([d](TimePoint present) {
+            COTERIE_ASSERT(present <= TimePoint::max() - d);
+            return present + d;
+        });
     }
 
     constexpr void advance_to(TimePoint t) noexcept {
-        if (now_ < t) now_ = t;
+        now_.update([t](TimePoint present) { return present < t ? t : present; });
     }
 
     constexpr void step_back(duration d) noexcept
         requires(!is_steady)
     {
         COTERIE_ASSERT(d >= duration::zero());
-        COTERIE_ASSERT(now_ >= TimePoint::min() + d);
-        now_ -= d;
+        now_.update([d](TimePoint present) {
+            COTERIE_ASSERT(present >= TimePoint::min() + d);
+            return present - d;
+        });
     }
 
     constexpr void run(duration per_read) noexcept {
         COTERIE_ASSERT(per_read >= duration::zero());
-        per_read_ = per_read;
+        per_read_.store(per_read);
     }
 
-    constexpr void freeze() noexcept { per_read_ = duration::zero(); }
+    constexpr void freeze() noexcept { per_read_.store(duration::zero()); }
 
 private:
-    TimePoint now_{};
-    duration per_read_ = duration::zero();
+    detail::atomic_value<TimePoint> now_;
+    detail::atomic_value<duration> per_read_;
 };
 
 using manual_clock = basic_manual_clock<wall_time>;
@@ -1224,6 +1313,20 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 }
 
 #endif
+
+}
+
+// <coterie/core/detail/environment.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+concept shares_time_with_copies = T::shares_time_with_copies;
+
+template <class T>
+concept environment = shares_time_with_copies<T> && requires { typename T::wall_clock_type; };
+
+template <class T, class Clock>
+concept environment_with = environment<T> && std::same_as<typename T::wall_clock_type, Clock>;
 
 }
 
@@ -1299,6 +1402,13 @@ public:
     explicit constexpr manual_clock_error(const clock_error_bound& bound = {}) noexcept
         : bound_(bound) {}
 
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of manual_clock_error ignores set(). Use a reference (manual_clock_error&).")
+    manual_clock_error(const manual_clock_error&) = default;
+    manual_clock_error(manual_clock_error&&) noexcept = default;
+    manual_clock_error& operator=(const manual_clock_error&) = default;
+    manual_clock_error& operator=(manual_clock_error&&) noexcept = default;
+
     [[nodiscard]] constexpr clock_error_bound read() noexcept {
         ++reads_;
         return bound_;
@@ -1362,6 +1472,12 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit bounded_clock(const Environment& env, const bounded_clock_options& options = {},
+                           Source source = Source(clock_error_bound{
+                               .status = clock_status::synchronised})) noexcept
+        : bounded_clock(options, env.wall_clock(), std::forward<Source>(source), env) {}
+
     [[nodiscard]] constexpr clock_interval now();
 
     [[nodiscard]] constexpr const clock_error_bound& last_read() const noexcept { return bound_; }
@@ -1378,6 +1494,10 @@ private:
     steady_time steady_then_;
     wall_time wall_then_;
 };
+
+template <coterie::detail::environment Environment, clock_error_source Source = manual_clock_error>
+bounded_clock(const Environment&, const bounded_clock_options& = {}, Source&& = Source())
+    -> bounded_clock<typename Environment::wall_clock_type, Source, Environment>;
 
 namespace detail {
 
@@ -2094,6 +2214,7 @@ struct std::hash<coterie::causality::dot<Replica>> {
                                                                coterie::detail::mix64(d.counter)));
     }
 };
+#include <initializer_list>
 
 // <coterie/causality/detail/counters_x86.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
@@ -3669,6 +3790,12 @@ public:
 
     static constexpr bool is_totally_ordered = false;
 
+    version_vector() = default;
+
+    version_vector(std::initializer_list<std::pair<Replica, std::uint64_t>> counters) {
+        for (const auto& [replica, counter] : counters) raise(replica, counter);
+    }
+
     [[nodiscard]] std::uint64_t at(const Replica& r) const { return seen_.at(r); }
 
     [[nodiscard]] bool contains(const dot<Replica>& d) const {
@@ -3718,6 +3845,23 @@ private:
 
     detail::counter_table<Replica> seen_;
 };
+
+template <class T>
+    requires(!T::is_totally_ordered) && std::three_way_comparable<T>
+[[nodiscard]] bool concurrent(const T& a, const T& b) {
+    return (a <=> b) == std::partial_ordering::unordered;
+}
+
+namespace detail {
+
+struct named_counter {
+    template <std::convertible_to<std::string> Name, std::integral Counter>
+    named_counter(Name, Counter);
+};
+
+}
+
+version_vector(std::initializer_list<detail::named_counter>) -> version_vector<std::string>;
 
 }
 
@@ -4400,6 +4544,11 @@ public:
     [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse(
         std::string_view text) noexcept;
 
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::string to_sortable_string() const;
+
+    [[nodiscard]] static constexpr expected<hybrid_timestamp, parse_error> parse_sortable(
+        std::string_view text) noexcept;
+
     [[nodiscard]] constexpr std::size_t hash() const noexcept {
         return static_cast<std::size_t>(coterie::detail::mix64(word_));
     }
@@ -4407,6 +4556,8 @@ public:
     friend constexpr auto operator<=>(const hybrid_timestamp&, const hybrid_timestamp&) = default;
 
 private:
+    static constexpr std::size_t physical_digits = 15;
+
     explicit constexpr hybrid_timestamp(std::uint64_t word) noexcept : word_(word) {}
 
     std::uint64_t word_ = 0;
@@ -4441,6 +4592,7 @@ struct character_sink {
 
 struct decimal_parts {
     std::string_view text;
+    bool has_leading_zeros = false;
     std::size_t at = 0;
     std::optional<parse_error> error = std::nullopt;
 
@@ -4455,9 +4607,17 @@ struct decimal_parts {
         if (at == begin || (end != '\0' && at == text.size())) {
             return fail(parse_errc::wrong_length, at);
         }
-        if (text[begin] == '0' && at - begin > 1) return fail(parse_errc::not_canonical, begin);
+        if (!has_leading_zeros && text[begin] == '0' && at - begin > 1)
+            return fail(parse_errc::not_canonical, begin);
         ++at;
         return value;
+    }
+
+    constexpr expected<hybrid_timestamp, parse_error> timestamp() noexcept {
+        const std::uint64_t physical = number(hybrid_timestamp::max_physical, ',');
+        const std::uint64_t logical = number(0xFFFF, '\0');
+        if (error.has_value()) return unexpected(*error);
+        return hybrid_timestamp::from_word(physical << 16 | logical);
     }
 
 private:
@@ -4483,11 +4643,27 @@ constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse(
     if (text.size() > max_text_size) {
         return unexpected(parse_error{parse_errc::wrong_length, max_text_size});
     }
-    detail::decimal_parts parts{text};
-    const std::uint64_t physical = parts.number(max_physical, ',');
-    const std::uint64_t logical = parts.number(0xFFFF, '\0');
-    if (parts.error.has_value()) return unexpected(*parts.error);
-    return hybrid_timestamp(physical << 16 | logical);
+    return detail::decimal_parts{text}.timestamp();
+}
+
+constexpr expected<hybrid_timestamp, parse_error> hybrid_timestamp::parse_sortable(
+    std::string_view text) noexcept {
+    if (text.size() != max_text_size) {
+        const std::size_t position = text.size() < max_text_size ? text.size() : max_text_size;
+        return unexpected(parse_error{parse_errc::wrong_length, position});
+    }
+    if (const std::size_t comma = text.find(','); comma != physical_digits) {
+        const std::size_t position = comma < physical_digits ? comma : physical_digits;
+        return unexpected(parse_error{parse_errc::invalid_character, position});
+    }
+    return detail::decimal_parts{.text = text, .has_leading_zeros = true}.timestamp();
+}
+
+COTERIE_DETAIL_CONSTEXPR std::string hybrid_timestamp::to_sortable_string() const {
+    std::string text = coterie::to_string(*this);
+    text.insert(0, physical_digits - text.find(','), '0');
+    text.insert(physical_digits + 1, max_text_size - text.size(), '0');
+    return text;
 }
 
 COTERIE_DETAIL_CONSTEXPR std::string hybrid_timestamp::to_string() const {
@@ -4540,6 +4716,15 @@ struct no_mark {
 
 class memory_mark {
 public:
+    memory_mark() = default;
+
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of memory_mark does not outlive a restart. Use a reference (memory_mark&), or "
+        "std::move.")
+    memory_mark(const memory_mark&) = default;
+    memory_mark(memory_mark&&) noexcept = default;
+    memory_mark& operator=(const memory_mark&) = default;
+    memory_mark& operator=(memory_mark&&) noexcept = default;
 
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const noexcept { return t_; }
 
@@ -4832,6 +5017,11 @@ public:
         [[maybe_unused]] const auto begun = resume();
     }
 
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit hybrid_logical_clock(const Environment& env, const hybrid_clock_options& options = {},
+                                  Mark mark = Mark())
+        : hybrid_logical_clock(options, env.wall_clock(), std::forward<Mark>(mark)) {}
+
     constexpr hybrid_logical_clock(hybrid_logical_clock&& other) noexcept
         : rules_(other.rules_),
           clock_(std::forward<Clock>(other.clock_)),
@@ -4903,6 +5093,12 @@ public:
         [[maybe_unused]] const auto begun = resume();
     }
 
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit atomic_hybrid_logical_clock(const Environment& env,
+                                         const hybrid_clock_options& options = {},
+                                         Mark mark = Mark())
+        : atomic_hybrid_logical_clock(options, env.wall_clock(), std::forward<Mark>(mark)) {}
+
     atomic_hybrid_logical_clock(const atomic_hybrid_logical_clock&) = delete;
     atomic_hybrid_logical_clock& operator=(const atomic_hybrid_logical_clock&) = delete;
 
@@ -4940,6 +5136,14 @@ private:
     Sharing::lock marking_;
     std::optional<clock_error> broken_;
 };
+
+template <coterie::detail::environment Environment, high_water_mark Mark = no_mark>
+hybrid_logical_clock(const Environment&, const hybrid_clock_options& = {}, Mark&& = {})
+    -> hybrid_logical_clock<typename Environment::wall_clock_type, Mark>;
+
+template <coterie::detail::environment Environment, high_water_mark Mark = no_mark>
+atomic_hybrid_logical_clock(const Environment&, const hybrid_clock_options& = {}, Mark&& = {})
+    -> atomic_hybrid_logical_clock<typename Environment::wall_clock_type, Mark>;
 
 template <wall_clock Clock, high_water_mark Mark>
 constexpr expected<void, clock_error> hybrid_logical_clock<Clock, Mark>::resume() {
@@ -5328,6 +5532,9 @@ public:
     vector_clock() = default;
     explicit vector_clock(version_vector<Replica> events) : events_(std::move(events)) {}
 
+    vector_clock(std::initializer_list<std::pair<Replica, std::uint64_t>> counters)
+        : events_(counters) {}
+
     expected<dot<Replica>, causality_errc> increment(const Replica& r) {
         const std::uint64_t counter = events_.at(r);
         if (counter >= max_counter) return unexpected(causality_errc::counter_exhausted);
@@ -5355,6 +5562,8 @@ public:
 private:
     version_vector<Replica> events_;
 };
+
+vector_clock(std::initializer_list<detail::named_counter>) -> vector_clock<std::string>;
 
 }
 
@@ -5743,6 +5952,14 @@ class seeded_entropy {
 public:
     explicit constexpr seeded_entropy(std::uint64_t seed) noexcept : random_(seed, "entropy") {}
 
+    COTERIE_DETAIL_DEPRECATED(
+        "A copy of seeded_entropy repeats its bytes. Use coterie::test_environment, a reference "
+        "(seeded_entropy&), or another seed.")
+    seeded_entropy(const seeded_entropy&) = default;
+    seeded_entropy(seeded_entropy&&) noexcept = default;
+    seeded_entropy& operator=(const seeded_entropy&) = default;
+    seeded_entropy& operator=(seeded_entropy&&) noexcept = default;
+
     constexpr expected<void, entropy_errc> fill(std::span<std::byte> out) noexcept {
         std::byte word[8] = {};
         for (std::size_t i = 0; i < out.size(); ++i) {
@@ -5757,18 +5974,6 @@ private:
 };
 
 }
-
-// <coterie/core/detail/deprecated.hpp>
-#ifdef COTERIE_NO_DEPRECATION_WARNINGS
-#define COTERIE_DETAIL_DEPRECATED(advice)
-#define COTERIE_DETAIL_DEPRECATED_HEADER(successor)
-#else
-#define COTERIE_DETAIL_DEPRECATED(advice) [[deprecated(advice)]]
-#define COTERIE_DETAIL_PRAGMA(text) _Pragma(#text)
-
-#define COTERIE_DETAIL_DEPRECATED_HEADER(successor) \
-    COTERIE_DETAIL_PRAGMA(message("This header is deprecated. Use <" successor ">."))
-#endif
 
 // <coterie/core/file_system.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -5854,6 +6059,11 @@ public:
         accept();
     }
 
+    template <detail::environment_with<Clock> Environment>
+    explicit filtered_clock(const Environment& env,
+                            const filtered_clock_options& options = {}) noexcept
+        : filtered_clock(options, env.wall_clock(), env) {}
+
     [[nodiscard]] wall_time now() noexcept {
         const reading r = read();
         const std::uint64_t trusted = trusted_.load(std::memory_order_relaxed);
@@ -5911,6 +6121,10 @@ private:
     std::atomic<std::uint64_t> stepped_to_{0};
     std::atomic<steady_time::rep> stepped_at_{never};
 };
+
+template <detail::environment Environment>
+filtered_clock(const Environment&, const filtered_clock_options& = {})
+    -> filtered_clock<typename Environment::wall_clock_type, Environment>;
 
 }
 
@@ -7365,7 +7579,9 @@ concept blocking = requires { requires std::remove_reference_t<Sleeper>::is_bloc
 
 template <class Sleeper, class Clock>
 inline constexpr bool sleeper_fits =
-    !detail::manual<Clock> || (std::is_reference_v<Clock> && !detail::blocking<Sleeper>);
+    !detail::manual<Clock> ||
+    ((std::is_reference_v<Clock> || detail::shares_time_with_copies<Clock>) &&
+     !detail::blocking<Sleeper>);
 
 namespace detail {
 
@@ -7449,6 +7665,158 @@ constexpr void append_field(std::string& out, std::string_view name, const T& va
     } else {
         with_text(value, [&out](std::string_view text) { detail::append_value(out, text); });
     }
+}
+
+}
+#include <memory>
+
+// <coterie/core/detail/scope_exit.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class F>
+class scope_exit {
+public:
+    explicit scope_exit(F f) noexcept : f_(f) {}
+    scope_exit(const scope_exit&) = delete;
+    scope_exit& operator=(const scope_exit&) = delete;
+    ~scope_exit() { f_(); }
+
+private:
+    F f_;
+};
+
+}
+
+// <coterie/core/test_environment.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+namespace detail {
+
+struct environment_state {
+    environment_state(std::uint64_t seed, wall_time start) noexcept
+        : wall(start), entropy(seed), random(seed) {}
+
+    [[nodiscard]] auto hold() noexcept {
+        lock.acquire();
+        return scope_exit([this] { lock.release(); });
+    }
+
+    void advance(saturated_nanoseconds d) noexcept {
+        steady = coterie::saturating_add(steady, d);
+        wall = coterie::saturating_add(wall, d);
+    }
+
+    shared_by_threads::lock lock;
+    steady_time steady;
+    wall_time wall;
+    seeded_entropy entropy;
+    rng random;
+};
+
+}
+
+class test_environment {
+public:
+    class wall_clock_type;
+    using result_type = std::uint64_t;
+
+    static constexpr bool is_manual = true;
+    static constexpr bool shares_time_with_copies = true;
+
+    explicit test_environment(std::uint64_t seed,
+                              wall_time start = std::chrono::sys_days(std::chrono::year(2026) / 1 /
+                                                                      1))
+        : state_(std::make_shared<detail::environment_state>(seed, start)) {}
+
+    test_environment(const test_environment&) = default;
+    test_environment& operator=(const test_environment&) = default;
+
+    [[nodiscard]] steady_time now() const noexcept {
+        const auto held = state_->hold();
+        return state_->steady;
+    }
+
+    [[nodiscard]] std::chrono::nanoseconds elapsed() const noexcept {
+        return now() - steady_time();
+    }
+
+    [[nodiscard]] wall_clock_type wall_clock() const noexcept;
+
+    void advance(saturated_nanoseconds d) const noexcept {
+        COTERIE_ASSERT(std::chrono::nanoseconds(d).count() >= 0);
+        sleep_for(d);
+    }
+
+    void step_wall_clock(saturated_nanoseconds duration) const noexcept {
+        const std::chrono::nanoseconds d = duration;
+        const auto held = state_->hold();
+        wall_time& wall = state_->wall;
+        if (d.count() >= 0) {
+            wall = saturating_add(wall, d);
+        } else {
+            wall = wall < wall_time::min() - d ? wall_time::min() : wall + d;
+        }
+    }
+
+    bool sleep_for(saturated_nanoseconds d) const noexcept {
+        const auto held = state_->hold();
+        state_->advance(d);
+        return true;
+    }
+
+    bool sleep_until(steady_time t) const noexcept {
+        const auto held = state_->hold();
+        if (t > state_->steady) state_->advance(t - state_->steady);
+        return true;
+    }
+
+    bool sleep_until(wall_time t) const noexcept {
+        const auto held = state_->hold();
+
+        while (t > state_->wall) {
+            const wall_time furthest =
+                saturating_add(state_->wall, std::chrono::nanoseconds::max());
+            state_->advance((t < furthest ? t : furthest) - state_->wall);
+        }
+        return true;
+    }
+
+    expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
+        const auto held = state_->hold();
+        return state_->entropy.fill(out);
+    }
+
+    result_type operator()() const noexcept {
+        const auto held = state_->hold();
+        return state_->random();
+    }
+
+    [[nodiscard]] static constexpr result_type min() noexcept { return rng::min(); }
+    [[nodiscard]] static constexpr result_type max() noexcept { return rng::max(); }
+
+private:
+    std::shared_ptr<detail::environment_state> state_;
+};
+
+class test_environment::wall_clock_type {
+public:
+
+    explicit wall_clock_type(const test_environment& env) noexcept : env_(env) {}
+
+    static constexpr bool is_manual = true;
+    static constexpr bool shares_time_with_copies = true;
+
+    [[nodiscard]] wall_time now() const noexcept {
+        const auto held = env_.state_->hold();
+        return env_.state_->wall;
+    }
+
+private:
+    test_environment env_;
+};
+
+inline test_environment::wall_clock_type test_environment::wall_clock() const noexcept {
+    return wall_clock_type(*this);
 }
 
 }
@@ -7717,23 +8085,6 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
 }
-
-}
-
-// <coterie/core/detail/scope_exit.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class F>
-class scope_exit {
-public:
-    explicit scope_exit(F f) noexcept : f_(f) {}
-    scope_exit(const scope_exit&) = delete;
-    scope_exit& operator=(const scope_exit&) = delete;
-    ~scope_exit() { f_(); }
-
-private:
-    F f_;
-};
 
 }
 #include <system_error>
@@ -16306,6 +16657,14 @@ constexpr expected<std::uint64_t, id_errc> unix_ms48(sys_milliseconds t) noexcep
     return unix_ms;
 }
 
+template <class Duration>
+constexpr sys_milliseconds whole_milliseconds(std::chrono::sys_time<Duration> t) noexcept {
+    const double count = std::chrono::duration<double, std::milli>(t.time_since_epoch()).count();
+    if (count < 0) return sys_milliseconds::min();
+    if (!(count < 0x1p63)) return sys_milliseconds::max();
+    return std::chrono::time_point_cast<std::chrono::milliseconds>(t);
+}
+
 constexpr sys_milliseconds from_unix_ms48(std::uint64_t unix_ms) noexcept {
     return sys_milliseconds(std::chrono::milliseconds(static_cast<std::int64_t>(unix_ms)));
 }
@@ -16522,6 +16881,25 @@ constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attemp
 
 }
 
+// <coterie/id/detail/blob.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
+
+template <class T, std::size_t Size>
+concept blob =
+    !std::convertible_to<const T&, std::span<const std::byte, Size>> && requires(const T& bytes) {
+        requires sizeof(*bytes.data()) == 1;
+        { bytes.size() } -> std::convertible_to<std::size_t>;
+    };
+
+template <class Id, std::size_t Size>
+expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
+    if (size != Size) return wrong_length(size, Size);
+    return Id::from_bytes(
+        std::span<const std::byte, Size>(static_cast<const std::byte*>(data), Size));
+}
+
+}
+
 // <coterie/id/detail/crockford.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
@@ -16594,6 +16972,61 @@ constexpr expected<bits128, parse_error> crockford_decode(std::string_view text)
     }
     return bits128{first << 26 | second >> 14,
                    second << 50 | third << 10 | value(24) << 5 | value(25)};
+}
+
+}
+
+// <coterie/id/detail/streams.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::id {
+
+namespace detail {
+
+struct streamed_text {
+    template <text_form T>
+
+    streamed_text(const T& x) : text(coterie::to_string(x)) {}
+
+    template <text_form T, text_form E>
+
+    streamed_text(const expected<T, E>& result)
+        : text(result.has_value() ? coterie::to_string(*result)
+                                  : "error: " + coterie::to_string(result.error())) {}
+
+    std::string text;
+};
+
+template <class T>
+inline constexpr bool is_id = false;
+
+constexpr bool is_in_id_word(int c) noexcept {
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-';
+}
+
+}
+
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             const detail::streamed_text& x) {
+    return out << x.text.c_str();
+}
+
+template <std::same_as<char> Char, class Traits, class Id>
+    requires detail::is_id<Id>
+std::basic_istream<Char, Traits>& operator>>(std::basic_istream<Char, Traits>& in, Id& x) {
+    using stream = std::basic_istream<Char, Traits>;
+    const typename stream::sentry is_ready(in);
+    if (!is_ready) return in;
+
+    std::string word;
+    while (word.size() <= Id::max_text_size && detail::is_in_id_word(in.peek())) {
+        word.push_back(Traits::to_char_type(in.get()));
+    }
+    if (const auto parsed = Id::parse(word)) {
+        x = *parsed;
+    } else {
+        in.setstate(stream::failbit);
+    }
+    return in;
 }
 
 }
@@ -17150,6 +17583,15 @@ public:
 
     [[nodiscard]] static constexpr ulid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
+    template <detail::blob<16> Blob>
+    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const Blob& blob) noexcept {
+        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    }
+    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const void* data,
+                                                                std::size_t size) noexcept {
+        return detail::id_of_blob<ulid, 16>(data, size);
+    }
+
     [[nodiscard]] static constexpr ulid from_words(std::uint64_t high, std::uint64_t low) noexcept;
 
     [[nodiscard]] static constexpr expected<ulid, id_errc> compose(
@@ -17158,6 +17600,19 @@ public:
     [[nodiscard]] static constexpr expected<ulid, id_errc> min_at(sys_milliseconds t) noexcept;
 
     [[nodiscard]] static constexpr expected<ulid, id_errc> max_at(sys_milliseconds t) noexcept;
+
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<ulid, id_errc> min_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return min_at(detail::whole_milliseconds(t));
+    }
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<ulid, id_errc> max_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return max_at(detail::whole_milliseconds(t));
+    }
+
+    [[nodiscard]] constexpr bool is_nil() const noexcept { return bits_ == detail::bits128(); }
 
     [[nodiscard]] constexpr sys_milliseconds timestamp() const noexcept;
 
@@ -17193,6 +17648,9 @@ consteval ulid operator""_ulid(const char* text, std::size_t size) {
 }
 
 namespace detail {
+
+template <>
+inline constexpr bool is_id<ulid> = true;
 
 struct ulid_text {
     static constexpr std::size_t size = crockford_size;
@@ -17615,6 +18073,10 @@ public:
         : engine_(options, std::forward<Clock>(clock), std::forward<Entropy>(entropy),
                   std::forward<Sleeper>(sleeper)) {}
 
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit ulid_generator(const Environment& env, const ulid_options& options = {}) noexcept
+        : ulid_generator(options, env.wall_clock(), env, env) {}
+
     [[nodiscard]] expected<ulid, id_error> next() { return engine_.template next<shape>(); }
 
     [[nodiscard]] expected<ulid, id_error> try_next() noexcept {
@@ -17637,6 +18099,10 @@ private:
 
     detail::monotonic_engine<Clock, Entropy, Sleeper> engine_;
 };
+
+template <coterie::detail::environment Environment>
+ulid_generator(const Environment&, const ulid_options& = {})
+    -> ulid_generator<typename Environment::wall_clock_type, Environment, Environment>;
 
 }
 
@@ -17675,6 +18141,15 @@ public:
 
     [[nodiscard]] static constexpr uuid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
+    template <detail::blob<16> Blob>
+    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const Blob& blob) noexcept {
+        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    }
+    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const void* data,
+                                                                std::size_t size) noexcept {
+        return detail::id_of_blob<uuid, 16>(data, size);
+    }
+
     [[nodiscard]] static constexpr uuid from_words(std::uint64_t high, std::uint64_t low) noexcept;
 
     [[nodiscard]] static constexpr uuid from_ulid(const ulid& id) noexcept;
@@ -17687,6 +18162,19 @@ public:
     [[nodiscard]] static constexpr expected<uuid, id_errc> min_at(sys_milliseconds t) noexcept;
 
     [[nodiscard]] static constexpr expected<uuid, id_errc> max_at(sys_milliseconds t) noexcept;
+
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<uuid, id_errc> min_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return min_at(detail::whole_milliseconds(t));
+    }
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<uuid, id_errc> max_at(
+        std::chrono::sys_time<Duration> t) noexcept {
+        return max_at(detail::whole_milliseconds(t));
+    }
+
+    [[nodiscard]] constexpr bool is_nil() const noexcept { return bits_ == detail::bits128(); }
 
     [[nodiscard]] constexpr uuid_variant variant() const noexcept;
 
@@ -17737,6 +18225,9 @@ consteval uuid operator""_uuid(const char* text, std::size_t size) {
 }
 
 namespace detail {
+
+template <>
+inline constexpr bool is_id<uuid> = true;
 
 constexpr bool has_urn_prefix(std::string_view text) noexcept {
     constexpr std::string_view urn = "urn:uuid:";
@@ -17911,6 +18402,10 @@ public:
         COTERIE_DETAIL_REQUIRE_VALID(options);
     }
 
+    template <coterie::detail::environment_with<Clock> Environment>
+    explicit uuid_v7_generator(const Environment& env, const uuid_v7_options& options = {}) noexcept
+        : uuid_v7_generator(options, env.wall_clock(), env, env) {}
+
     [[nodiscard]] expected<uuid, id_error> next() {
         return by_method([this]<class Shape>() { return engine_.template next<Shape>(); });
     }
@@ -17959,6 +18454,10 @@ private:
     uuid_v7_method method_;
 };
 
+template <coterie::detail::environment Environment>
+uuid_v7_generator(const Environment&, const uuid_v7_options& = {})
+    -> uuid_v7_generator<typename Environment::wall_clock_type, Environment, Environment>;
+
 }
 
 // <coterie/id/generate.hpp>
@@ -17969,6 +18468,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 [[nodiscard]] inline expected<uuid, id_error> generate_uuid_v7();
 
 [[nodiscard]] inline expected<uuid, id_error> generate_uuid_v4();
+
+template <coterie::detail::environment Environment>
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v4(const Environment& env);
 
 inline void reseed_this_thread() noexcept;
 
@@ -18027,7 +18529,7 @@ inline constexpr auto next_or_restart = [](auto& ids) {
     return made;
 };
 
-inline expected<uuid, id_error> make_uuid_v4(os_entropy& entropy) noexcept {
+expected<uuid, id_error> make_uuid_v4(auto& entropy) noexcept {
     std::array<std::byte, 16> bytes{};
     if (!entropy.fill(bytes).has_value()) return unexpected(id_error{id_errc::no_entropy});
     return uuid::compose_v4(bytes);
@@ -18049,6 +18551,25 @@ inline expected<uuid, id_error> generate_uuid_v4() {
     });
 }
 
+template <coterie::detail::environment Environment>
+expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
+    return detail::make_uuid_v4(env);
+}
+
+template <coterie::detail::environment Environment>
+expected<ulid, id_error> generate_ulid(const Environment&) {
+    static_assert(sizeof(Environment) == 0,
+                  "write id::ulid_generator ids(env), and call ids.next()");
+    return {};
+}
+
+template <coterie::detail::environment Environment>
+expected<uuid, id_error> generate_uuid_v7(const Environment&) {
+    static_assert(sizeof(Environment) == 0,
+                  "write id::uuid_v7_generator ids(env), and call ids.next()");
+    return {};
+}
+
 inline void reseed_this_thread() noexcept {
     const auto reseed = [](auto& source) { source.reseed(); };
     detail::with_this_threads(&detail::thread_generators::ulids, reseed);
@@ -18067,20 +18588,29 @@ template <class Duration>
 template <class Duration>
 [[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t);
 
+template <coterie::detail::environment Environment, class Duration>
+[[nodiscard]] expected<ulid, id_error> generate_ulid_at(const Environment& env,
+                                                        std::chrono::sys_time<Duration> t);
+
+template <coterie::detail::environment Environment, class Duration>
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v7_at(const Environment& env,
+                                                           std::chrono::sys_time<Duration> t);
+
 namespace detail {
 
-template <class Id, class Duration, class Compose>
-expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose compose) {
+struct entropy_of_this_thread {
+    static expected<void, entropy_errc> fill(std::span<std::byte> out) {
+        return with_this_threads(&thread_generators::entropy,
+                                 [out](os_entropy& entropy) { return entropy.fill(out); });
+    }
+};
 
-    const double seconds = std::chrono::duration<double>(t.time_since_epoch()).count();
-    if (seconds < 0) return unexpected(id_error{id_errc::before_epoch});
-    if (!(seconds < 1e12)) return unexpected(id_error{id_errc::time_exhausted});
-
+template <class Id, class Entropy, class Duration, class Compose>
+expected<Id, id_error> compose_at(const Entropy& entropy, std::chrono::sys_time<Duration> t,
+                                  Compose compose) {
     std::array<std::byte, 10> random{};
-    const auto fill = [&random](os_entropy& entropy) { return entropy.fill(random); };
-    if (!with_this_threads(&thread_generators::entropy, fill).has_value())
-        return unexpected(id_error{id_errc::no_entropy});
-    const auto made = compose(std::chrono::time_point_cast<std::chrono::milliseconds>(t), random);
+    if (!entropy.fill(random).has_value()) return unexpected(id_error{id_errc::no_entropy});
+    const auto made = compose(whole_milliseconds(t), random);
     if (!made.has_value()) return unexpected(id_error{made.error()});
     return *made;
 }
@@ -18089,12 +18619,24 @@ expected<Id, id_error> compose_at(std::chrono::sys_time<Duration> t, Compose com
 
 template <class Duration>
 expected<ulid, id_error> generate_ulid_at(std::chrono::sys_time<Duration> t) {
-    return detail::compose_at<ulid>(t, ulid::compose);
+    return detail::compose_at<ulid>(detail::entropy_of_this_thread(), t, ulid::compose);
 }
 
 template <class Duration>
 expected<uuid, id_error> generate_uuid_v7_at(std::chrono::sys_time<Duration> t) {
-    return detail::compose_at<uuid>(t, uuid::compose_v7);
+    return detail::compose_at<uuid>(detail::entropy_of_this_thread(), t, uuid::compose_v7);
+}
+
+template <coterie::detail::environment Environment, class Duration>
+expected<ulid, id_error> generate_ulid_at(const Environment& env,
+                                          std::chrono::sys_time<Duration> t) {
+    return detail::compose_at<ulid>(env, t, ulid::compose);
+}
+
+template <coterie::detail::environment Environment, class Duration>
+expected<uuid, id_error> generate_uuid_v7_at(const Environment& env,
+                                             std::chrono::sys_time<Duration> t) {
+    return detail::compose_at<uuid>(env, t, uuid::compose_v7);
 }
 
 }
@@ -18131,6 +18673,31 @@ constexpr layout_field sequence(unsigned bits, std::string_view name = "sequence
 }
 
 }
+
+class configured_epoch {
+public:
+
+    template <class Duration>
+    [[nodiscard]] expected<void, id_errc> set(std::chrono::sys_time<Duration> t) noexcept {
+        const sys_milliseconds epoch = detail::whole_milliseconds(t);
+        const auto unix_ms = detail::unix_ms48(epoch);
+        if (!unix_ms.has_value()) return unexpected(unix_ms.error());
+        COTERIE_ASSERT((epoch_ == unset || epoch_ == epoch) && "a configured_epoch never changes");
+        epoch_ = epoch;
+        return {};
+    }
+
+    operator sys_milliseconds()
+        const noexcept {
+        COTERIE_ASSERT(epoch_ != unset && "call epoch.set() before you use the layout");
+        return epoch_;
+    }
+
+private:
+    static constexpr sys_milliseconds unset = sys_milliseconds::min();
+
+    sys_milliseconds epoch_ = unset;
+};
 
 namespace detail {
 
@@ -18190,10 +18757,29 @@ inline constexpr std::int64_t unit_ms =
     std::chrono::duration_cast<std::chrono::milliseconds>(typename Layout::unit(1)).count();
 
 template <class Layout>
+constexpr std::int64_t epoch_ms() noexcept {
+    const sys_milliseconds epoch = Layout::epoch;
+    return epoch.time_since_epoch().count();
+}
+
+template <class Layout>
+concept has_constant_epoch =
+    requires { typename std::integral_constant<std::int64_t, epoch_ms<Layout>()>; };
+
+template <class Layout>
+consteval std::int64_t latest_epoch_ms() {
+    if constexpr (has_constant_epoch<Layout>) {
+        return epoch_ms<Layout>();
+    } else {
+        return static_cast<std::int64_t>(ones(48));
+    }
+}
+
+template <class Layout>
 consteval bool time_fits() {
     const std::uint64_t units = ones(role_bits<Layout>(field_role::timestamp));
     constexpr auto most = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
-    const auto epoch = static_cast<std::uint64_t>(Layout::epoch.time_since_epoch().count());
+    const auto epoch = static_cast<std::uint64_t>(latest_epoch_ms<Layout>());
     return units <= (most - epoch) / static_cast<std::uint64_t>(unit_ms<Layout>);
 }
 
@@ -18222,8 +18808,11 @@ struct layout_check {
     static_assert(detail::unit_ms<L> >= 1 &&
                       std::chrono::milliseconds(detail::unit_ms<L>) == typename L::unit(1),
                   "the unit of a layout is a whole number of milliseconds");
-    static_assert(sys_milliseconds(L::epoch) >= sys_milliseconds{},
-                  "a layout begins in 1970 or later");
+    static_assert(detail::has_constant_epoch<L> ||
+                      std::same_as<decltype(L::epoch), configured_epoch>,
+                  "for an epoch that is no constant, declare `static inline id::configured_epoch "
+                  "epoch;` and call epoch.set(t)");
+    static_assert(detail::latest_epoch_ms<L>() >= 0, "a layout begins in 1970 or later");
     static_assert(detail::time_fits<L>(),
                   "the layout's time field ends later than its type can say");
 
@@ -18373,6 +18962,15 @@ public:
     [[nodiscard]] static constexpr expected<snowflake, parse_error> from_bytes(
         std::span<const std::byte, 8> bytes) noexcept;
 
+    template <detail::blob<8> Blob>
+    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const Blob& blob) noexcept {
+        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    }
+    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const void* data,
+                                                                     std::size_t size) noexcept {
+        return detail::id_of_blob<snowflake, 8>(data, size);
+    }
+
     [[nodiscard]] static constexpr expected<snowflake, id_errc> compose(
         sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept;
 
@@ -18386,6 +18984,21 @@ public:
         requires(sorts_by_time)
     {
         return compose(t, detail::ones(node_bits), detail::ones(sequence_bits));
+    }
+
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> min_at(
+        std::chrono::sys_time<Duration> t) noexcept
+        requires(sorts_by_time)
+    {
+        return min_at(detail::whole_milliseconds(t));
+    }
+    template <class Duration>
+    [[nodiscard]] static constexpr expected<snowflake, id_errc> max_at(
+        std::chrono::sys_time<Duration> t) noexcept
+        requires(sorts_by_time)
+    {
+        return max_at(detail::whole_milliseconds(t));
     }
 
     [[nodiscard]] constexpr sys_milliseconds timestamp() const noexcept;
@@ -18465,6 +19078,9 @@ private:
 
 namespace detail {
 
+template <class Layout>
+inline constexpr bool is_id<snowflake<Layout>> = true;
+
 struct unchecked {
     template <class Layout>
     static constexpr snowflake<Layout> make(std::uint64_t value) noexcept {
@@ -18543,7 +19159,7 @@ constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes
 template <snowflake_layout Layout>
 constexpr expected<snowflake<Layout>, id_errc> snowflake<Layout>::compose(
     sys_milliseconds t, std::uint64_t node, std::uint64_t sequence) noexcept {
-    constexpr sys_milliseconds epoch = Layout::epoch;
+    const sys_milliseconds epoch = Layout::epoch;
     if (t < epoch) return unexpected(id_errc::before_epoch);
     const auto units = static_cast<std::uint64_t>((t - epoch).count()) /
                        static_cast<std::uint64_t>(detail::unit_ms<Layout>);
@@ -18869,7 +19485,7 @@ consteval std::uint64_t layout_number() {
     }
 
     add(unit_ms<Layout>);
-    add(Layout::epoch.time_since_epoch().count());
+    add(latest_epoch_ms<Layout>());
     for (const auto& f : Layout::fields) {
         add(f.bits);
         add(f.role);
@@ -18986,6 +19602,12 @@ public:
         : snowflake_generator(std::forward<Lease>(lease), options, Clock(),
                               std::forward<Mark>(mark)) {}
 
+    template <coterie::detail::environment_with<Clock> Environment, std::same_as<Layout> LayoutTag>
+    snowflake_generator(const Environment& env, LayoutTag, Lease lease, Mark mark = Mark(),
+                        const snowflake_options& options = {})
+        : snowflake_generator(std::forward<Lease>(lease), options, env.wall_clock(),
+                              std::forward<Mark>(mark), env) {}
+
     snowflake_generator(const snowflake_generator&) = delete;
     snowflake_generator& operator=(const snowflake_generator&) = delete;
 
@@ -19050,8 +19672,6 @@ private:
     static constexpr std::uint64_t sequence_mask = detail::ones(sequence_bits);
     static constexpr std::uint64_t max_unit = detail::ones(id_type::timestamp_bits);
     static constexpr auto unit_ms = static_cast<std::uint64_t>(detail::unit_ms<Layout>);
-    static constexpr std::int64_t epoch_ms =
-        sys_milliseconds(Layout::epoch).time_since_epoch().count();
 
     static constexpr std::uint64_t last_number =
         detail::ones(id_type::timestamp_bits + sequence_bits);
@@ -19059,6 +19679,8 @@ private:
     static constexpr std::uint64_t no_unit = std::numeric_limits<std::uint64_t>::max();
 
     using cell = typename Sharing::template cell<std::uint64_t>;
+
+    static constexpr std::int64_t epoch_ms() noexcept { return detail::epoch_ms<Layout>(); }
 
     [[nodiscard]] auto& word() noexcept {
         if constexpr (detail::machine_clock<Clock>)
@@ -19100,7 +19722,7 @@ private:
 
     static constexpr std::int64_t begin_of(std::uint64_t unit) noexcept {
         constexpr auto most = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
-        const std::uint64_t ms = static_cast<std::uint64_t>(epoch_ms) + unit * unit_ms;
+        const std::uint64_t ms = static_cast<std::uint64_t>(epoch_ms()) + unit * unit_ms;
         return static_cast<std::int64_t>(ms < most ? ms : most);
     }
 
@@ -19120,7 +19742,7 @@ private:
         constexpr auto per_ms =
             static_cast<std::uint64_t>(duration(std::chrono::milliseconds(1)).count());
         constexpr std::uint64_t per_unit = unit_ms * per_ms;
-        constexpr std::uint64_t epoch = static_cast<std::uint64_t>(epoch_ms) * per_ms;
+        const std::uint64_t epoch = static_cast<std::uint64_t>(epoch_ms()) * per_ms;
         const std::uint64_t lag = static_cast<std::uint64_t>(clock_.lag_ms()) * per_ms;
 
         const std::uint64_t begin = epoch + unit * per_unit - lag;
@@ -19196,6 +19818,12 @@ snowflake_generator(Layout, Lease&&, Mark&&, const snowflake_options& = {})
     -> snowflake_generator<Layout, system_clock, detail::deduced_lease<Lease>,
                            detail::deduced_mark<Mark>>;
 
+template <coterie::detail::environment Environment, snowflake_layout Layout, lease_source Lease,
+          high_water_mark Mark = no_mark>
+snowflake_generator(const Environment&, Layout, Lease&&, Mark&& = {}, const snowflake_options& = {})
+    -> snowflake_generator<Layout, typename Environment::wall_clock_type,
+                           detail::deduced_lease<Lease>, detail::deduced_mark<Mark>, Environment>;
+
 template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
           class Sharing>
     requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
@@ -19237,8 +19865,8 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     if (!mark.has_value()) return refuse(id_errc::mark_failed);
     const std::int64_t mark_ms = mark->time_since_epoch().count();
     std::uint64_t unit = 0;
-    if (mark_ms > epoch_ms) {
-        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms) + unit_ms - 1) / unit_ms;
+    if (mark_ms > epoch_ms()) {
+        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
     }
     if (unit > max_unit) return refuse(id_errc::time_exhausted);
 
@@ -19275,9 +19903,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
     bool settled = clock_.lag_ms() == 0;
     for (;;) {
         const std::int64_t ms = ms_of(now);
-        const bool is_before_epoch = ms < epoch_ms;
+        const bool is_before_epoch = ms < epoch_ms();
         const std::uint64_t unit_now =
-            is_before_epoch ? 0 : static_cast<std::uint64_t>(ms - epoch_ms) / unit_ms;
+            is_before_epoch ? 0 : static_cast<std::uint64_t>(ms - epoch_ms()) / unit_ms;
 
         const std::uint64_t from = next < floor_ ? floor_ : next;
         const std::uint64_t next_unit = from >> sequence_bits;
@@ -19501,6 +20129,199 @@ constexpr uuid uuid_v5(const uuid& name_space, std::string_view name) noexcept {
 
 constexpr uuid uuid_v5(const uuid& name_space, std::span<const std::byte> name) noexcept {
     return detail::hash_name(name_space, name);
+}
+
+}
+
+// <coterie/core/detail/unfused.hpp>
+#if defined(__SSE2_MATH__)
+#define COTERIE_ROUND(x) asm("" : "+x"(x))
+#elif defined(__aarch64__)
+#define COTERIE_ROUND(x) asm("" : "+w"(x))
+#elif defined(__GNUC__) && !defined(__wasm__)
+#define COTERIE_ROUND(x) asm("" : "+m"(x))
+#else
+#define COTERIE_ROUND(x) static_cast<void>(x)
+#endif
+
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class...>
+inline constexpr bool is_arithmetic_exact =
+#if defined(__FAST_MATH__) || defined(__ASSOCIATIVE_MATH__) || defined(_M_FP_FAST) || \
+    (defined(__FINITE_MATH_ONLY__) && __FINITE_MATH_ONLY__ > 0)
+    false;
+#else
+    true;
+#endif
+
+[[nodiscard]] constexpr double unfused(double product) noexcept {
+    if (!std::is_constant_evaluated()) {
+        COTERIE_ROUND(product);
+    }
+    return product;
+}
+
+inline void add_multiple(double* target, double factor, const double* row,
+                         std::size_t count) noexcept {
+    std::size_t i = 0;
+#if defined(__SSE2_MATH__) || defined(__aarch64__)
+
+    using two = double __attribute__((vector_size(16)));
+    for (two products{}, sums{}; count - i >= 2; i += 2) {
+        __builtin_memcpy(&products, row + i, sizeof products);
+        __builtin_memcpy(&sums, target + i, sizeof sums);
+        products *= factor;
+        COTERIE_ROUND(products);
+        sums += products;
+        __builtin_memcpy(target + i, &sums, sizeof sums);
+    }
+#endif
+    for (; i < count; ++i) target[i] += unfused(factor * row[i]);
+}
+
+#undef COTERIE_ROUND
+
+}
+
+// <coterie/core/detail/elementary.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+inline constexpr double ln2_high = 0x1.62e42fee00000p-1;
+inline constexpr double ln2_low = 0x1.a39ef35793c76p-33;
+
+inline constexpr std::array<double, 10> artanh_series{
+    1.0 / 3, 1.0 / 5, 1.0 / 7, 1.0 / 9, 1.0 / 11, 1.0 / 13, 1.0 / 15, 1.0 / 17, 1.0 / 19, 1.0 / 21};
+inline constexpr std::array<double, 13> exponential_series{1,
+                                                           1.0 / 2,
+                                                           1.0 / 6,
+                                                           1.0 / 24,
+                                                           1.0 / 120,
+                                                           1.0 / 720,
+                                                           1.0 / 5040,
+                                                           1.0 / 40320,
+                                                           1.0 / 362880,
+                                                           1.0 / 3628800,
+                                                           1.0 / 39916800,
+                                                           1.0 / 479001600,
+                                                           1.0 / 6227020800};
+
+template <std::size_t I, class Real, std::size_t N>
+constexpr Real every_second_term(const Real& y,
+                                 const std::array<double, N>& coefficients) noexcept {
+    if constexpr (I + 2 >= N) {
+        return coefficients[I];
+    } else {
+        return unfused(every_second_term<I + 2>(y, coefficients) * y) + coefficients[I];
+    }
+}
+
+template <class Real, std::size_t N>
+constexpr Real polynomial(const Real& x, const std::array<double, N>& coefficients) noexcept {
+    const Real xx = x * x;
+    return every_second_term<0>(xx, coefficients) +
+           unfused(x * every_second_term<1>(xx, coefficients));
+}
+
+template <class Real>
+struct log_argument {
+    Real exponent, m;
+};
+
+constexpr log_argument<double> reduce_for_log(double x) noexcept {
+    constexpr std::uint64_t sqrt_half = 0x3FE6'A09E'667F'3BCD;
+    constexpr std::uint64_t fraction_mask = 0x000F'FFFF'FFFF'FFFF;
+    const auto bits = std::bit_cast<std::uint64_t>(x) - sqrt_half;
+    return {static_cast<double>(static_cast<std::int64_t>(bits) >> 52),
+            std::bit_cast<double>((bits & fraction_mask) + sqrt_half)};
+}
+
+template <class Real>
+constexpr Real log_of_reduced(const log_argument<Real>& x) noexcept {
+
+    const Real s = (x.m - 1) / (x.m + 1);
+    const Real z = s * s;
+    const Real series = z * polynomial(z, artanh_series);
+    return unfused(x.exponent * ln2_high) +
+           (s + s + (unfused(2 * s * series) + unfused(x.exponent * ln2_low)));
+}
+
+constexpr double natural_log(double x) noexcept { return log_of_reduced(reduce_for_log(x)); }
+
+template <class Real>
+struct exponential_argument {
+    Real x, k, power;
+};
+
+constexpr exponential_argument<double> reduce_for_exponential(double x) noexcept {
+    if (x < -708) return {0, 0, 0};
+    x = unfused(x > 709 ? 709 : x);
+    const double scaled = unfused(x * 0x1.71547652b82fep+0);
+    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
+    return {x, static_cast<double>(k),
+            std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52)};
+}
+
+template <class Real>
+constexpr Real exponential_of_reduced(const exponential_argument<Real>& a) noexcept {
+    const Real rest = (a.x - unfused(a.k * ln2_high)) - unfused(a.k * ln2_low);
+    const Real series = unfused(rest * polynomial(rest, exponential_series));
+    return unfused((1 + series) * a.power);
+}
+
+constexpr double exponential_of(double x) noexcept {
+    return exponential_of_reduced(reduce_for_exponential(x));
+}
+
+}
+
+// <coterie/quorum/detail/elementary.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
+
+using coterie::detail::exponential_of;
+using coterie::detail::natural_log;
+using coterie::detail::unfused;
+
+}
+
+// <coterie/quorum/at_least.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
+
+[[nodiscard]] constexpr double probability_of_at_least(unsigned k, std::span<const double> events);
+
+[[nodiscard]] constexpr double probability_of_at_least(unsigned k, unsigned n, double each);
+
+namespace detail {
+
+constexpr void require_probability([[maybe_unused]] double up) {
+    COTERIE_ASSERT(-1e-6 <= up && up <= 1 + 1e-6 && "up: expected a probability from 0 to 1");
+}
+
+template <class Probability>
+constexpr double at_least(unsigned k, unsigned n, const Probability& probability) {
+
+    std::vector<double> chance(std::size_t{k} + 1, 0.0);
+    chance[0] = 1;
+    for (unsigned i = 0; i < n; ++i) {
+        const double p = probability(i);
+        require_probability(p);
+        if (k > 0) chance[k] += unfused(chance[k - 1] * p);
+        for (unsigned j = k; j-- > 1;)
+            chance[j] = unfused(chance[j] * (1 - p)) + unfused(chance[j - 1] * p);
+        if (k > 0) chance[0] *= 1 - p;
+    }
+    return chance[k];
+}
+
+}
+
+constexpr double probability_of_at_least(unsigned k, std::span<const double> events) {
+    return detail::at_least(k, static_cast<unsigned>(events.size()),
+                            [&](unsigned i) { return events[i]; });
+}
+
+constexpr double probability_of_at_least(unsigned k, unsigned n, double each) {
+    return detail::at_least(k, n, [each](unsigned) { return each; });
 }
 
 }
@@ -20234,157 +21055,6 @@ COTERIE_DETAIL_CONSTEXPR expected<priced_quorum, expression_errc> cheapest_quoru
 
 }
 
-// <coterie/core/detail/unfused.hpp>
-#if defined(__SSE2_MATH__)
-#define COTERIE_ROUND(x) asm("" : "+x"(x))
-#elif defined(__aarch64__)
-#define COTERIE_ROUND(x) asm("" : "+w"(x))
-#elif defined(__GNUC__) && !defined(__wasm__)
-#define COTERIE_ROUND(x) asm("" : "+m"(x))
-#else
-#define COTERIE_ROUND(x) static_cast<void>(x)
-#endif
-
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class...>
-inline constexpr bool is_arithmetic_exact =
-#if defined(__FAST_MATH__) || defined(__ASSOCIATIVE_MATH__) || defined(_M_FP_FAST) || \
-    (defined(__FINITE_MATH_ONLY__) && __FINITE_MATH_ONLY__ > 0)
-    false;
-#else
-    true;
-#endif
-
-[[nodiscard]] constexpr double unfused(double product) noexcept {
-    if (!std::is_constant_evaluated()) {
-        COTERIE_ROUND(product);
-    }
-    return product;
-}
-
-inline void add_multiple(double* target, double factor, const double* row,
-                         std::size_t count) noexcept {
-    std::size_t i = 0;
-#if defined(__SSE2_MATH__) || defined(__aarch64__)
-
-    using two = double __attribute__((vector_size(16)));
-    for (two products{}, sums{}; count - i >= 2; i += 2) {
-        __builtin_memcpy(&products, row + i, sizeof products);
-        __builtin_memcpy(&sums, target + i, sizeof sums);
-        products *= factor;
-        COTERIE_ROUND(products);
-        sums += products;
-        __builtin_memcpy(target + i, &sums, sizeof sums);
-    }
-#endif
-    for (; i < count; ++i) target[i] += unfused(factor * row[i]);
-}
-
-#undef COTERIE_ROUND
-
-}
-
-// <coterie/core/detail/elementary.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-inline constexpr double ln2_high = 0x1.62e42fee00000p-1;
-inline constexpr double ln2_low = 0x1.a39ef35793c76p-33;
-
-inline constexpr std::array<double, 10> artanh_series{
-    1.0 / 3, 1.0 / 5, 1.0 / 7, 1.0 / 9, 1.0 / 11, 1.0 / 13, 1.0 / 15, 1.0 / 17, 1.0 / 19, 1.0 / 21};
-inline constexpr std::array<double, 13> exponential_series{1,
-                                                           1.0 / 2,
-                                                           1.0 / 6,
-                                                           1.0 / 24,
-                                                           1.0 / 120,
-                                                           1.0 / 720,
-                                                           1.0 / 5040,
-                                                           1.0 / 40320,
-                                                           1.0 / 362880,
-                                                           1.0 / 3628800,
-                                                           1.0 / 39916800,
-                                                           1.0 / 479001600,
-                                                           1.0 / 6227020800};
-
-template <std::size_t I, class Real, std::size_t N>
-constexpr Real every_second_term(const Real& y,
-                                 const std::array<double, N>& coefficients) noexcept {
-    if constexpr (I + 2 >= N) {
-        return coefficients[I];
-    } else {
-        return unfused(every_second_term<I + 2>(y, coefficients) * y) + coefficients[I];
-    }
-}
-
-template <class Real, std::size_t N>
-constexpr Real polynomial(const Real& x, const std::array<double, N>& coefficients) noexcept {
-    const Real xx = x * x;
-    return every_second_term<0>(xx, coefficients) +
-           unfused(x * every_second_term<1>(xx, coefficients));
-}
-
-template <class Real>
-struct log_argument {
-    Real exponent, m;
-};
-
-constexpr log_argument<double> reduce_for_log(double x) noexcept {
-    constexpr std::uint64_t sqrt_half = 0x3FE6'A09E'667F'3BCD;
-    constexpr std::uint64_t fraction_mask = 0x000F'FFFF'FFFF'FFFF;
-    const auto bits = std::bit_cast<std::uint64_t>(x) - sqrt_half;
-    return {static_cast<double>(static_cast<std::int64_t>(bits) >> 52),
-            std::bit_cast<double>((bits & fraction_mask) + sqrt_half)};
-}
-
-template <class Real>
-constexpr Real log_of_reduced(const log_argument<Real>& x) noexcept {
-
-    const Real s = (x.m - 1) / (x.m + 1);
-    const Real z = s * s;
-    const Real series = z * polynomial(z, artanh_series);
-    return unfused(x.exponent * ln2_high) +
-           (s + s + (unfused(2 * s * series) + unfused(x.exponent * ln2_low)));
-}
-
-constexpr double natural_log(double x) noexcept { return log_of_reduced(reduce_for_log(x)); }
-
-template <class Real>
-struct exponential_argument {
-    Real x, k, power;
-};
-
-constexpr exponential_argument<double> reduce_for_exponential(double x) noexcept {
-    if (x < -708) return {0, 0, 0};
-    x = unfused(x > 709 ? 709 : x);
-    const double scaled = unfused(x * 0x1.71547652b82fep+0);
-    const auto k = static_cast<std::int64_t>(scaled + (scaled < 0 ? -0.5 : 0.5));
-    return {x, static_cast<double>(k),
-            std::bit_cast<double>(static_cast<std::uint64_t>(k + 1023) << 52)};
-}
-
-template <class Real>
-constexpr Real exponential_of_reduced(const exponential_argument<Real>& a) noexcept {
-    const Real rest = (a.x - unfused(a.k * ln2_high)) - unfused(a.k * ln2_low);
-    const Real series = unfused(rest * polynomial(rest, exponential_series));
-    return unfused((1 + series) * a.power);
-}
-
-constexpr double exponential_of(double x) noexcept {
-    return exponential_of_reduced(reduce_for_exponential(x));
-}
-
-}
-
-// <coterie/quorum/detail/elementary.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
-
-using coterie::detail::exponential_of;
-using coterie::detail::natural_log;
-using coterie::detail::unfused;
-
-}
-
 // <coterie/quorum/analysis.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
@@ -20452,6 +21122,7 @@ public:
     COTERIE_DETAIL_CONSTEXPR availability_fold(const expression& e, std::span<const double> up)
         : elements_(e.elements()), up_(up.begin(), up.end()) {
         COTERIE_ASSERT(up.size() == e.node_count());
+        for (const double p : up) require_probability(p);
         std::vector<unsigned> places(up.size(), 0);
         for (const element& each : elements_)
             if (each.is_node() && ++places[each.value] == 2) repeated_.push_back(each.value);
@@ -20564,43 +21235,6 @@ COTERIE_DETAIL_CONSTEXPR expected<expression, expression_errc> behind_zones(
     COTERIE_ASSERT(zones.size() == e.node_count());
     return detail::substitute(
         e, [&](unsigned node) { return expression(zones[node]) * expression(e.names()[node]); });
-}
-
-}
-
-// <coterie/quorum/at_least.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
-
-[[nodiscard]] constexpr double probability_of_at_least(unsigned k, std::span<const double> events);
-
-[[nodiscard]] constexpr double probability_of_at_least(unsigned k, unsigned n, double each);
-
-namespace detail {
-
-template <class Probability>
-constexpr double at_least(unsigned k, unsigned n, const Probability& probability) {
-
-    std::vector<double> chance(std::size_t{k} + 1, 0.0);
-    chance[0] = 1;
-    for (unsigned i = 0; i < n; ++i) {
-        const double p = probability(i);
-        if (k > 0) chance[k] += unfused(chance[k - 1] * p);
-        for (unsigned j = k; j-- > 1;)
-            chance[j] = unfused(chance[j] * (1 - p)) + unfused(chance[j - 1] * p);
-        if (k > 0) chance[0] *= 1 - p;
-    }
-    return chance[k];
-}
-
-}
-
-constexpr double probability_of_at_least(unsigned k, std::span<const double> events) {
-    return detail::at_least(k, static_cast<unsigned>(events.size()),
-                            [&](unsigned i) { return events[i]; });
-}
-
-constexpr double probability_of_at_least(unsigned k, unsigned n, double each) {
-    return detail::at_least(k, n, [each](unsigned) { return each; });
 }
 
 }
@@ -21492,13 +22126,28 @@ struct nrw {
     unsigned r = 2;
     unsigned w = 2;
 
-    [[nodiscard]] constexpr bool is_valid() const noexcept {
-        return 1 <= r && r <= n && 1 <= w && w <= n;
+    [[nodiscard]] static constexpr nrw majority(unsigned replicas) noexcept {
+        return {replicas, replicas / 2 + 1, replicas / 2 + 1};
     }
 
-    [[nodiscard]] constexpr bool reads_meet_writes() const noexcept { return r > n - w; }
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (n < 1) return "n: expected 1 or more";
+        if (r < 1 || r > n) return "r: expected 1 to n";
+        if (w < 1 || w > n) return "w: expected 1 to n";
+        return nullptr;
+    }
 
-    [[nodiscard]] constexpr bool writes_meet_writes() const noexcept { return w > n - w; }
+    [[nodiscard]] constexpr bool is_valid() const noexcept { return find_bad() == nullptr; }
+
+    [[nodiscard]] constexpr bool reads_meet_writes() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return r > n - w;
+    }
+
+    [[nodiscard]] constexpr bool writes_meet_writes() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return w > n - w;
+    }
 
     [[nodiscard]] constexpr read_guarantee guarantee(const practice& use = {}) const noexcept {
         const bool at_home = !use.sloppy || use.pr + use.pw > n;
@@ -21507,44 +22156,65 @@ struct nrw {
         return use.write_back || asks_all ? read_guarantee::atomic : read_guarantee::regular;
     }
 
-    [[nodiscard]] constexpr unsigned read_failures_tolerated() const noexcept { return n - r; }
+    [[nodiscard]] constexpr unsigned read_failures_tolerated() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return n - r;
+    }
 
-    [[nodiscard]] constexpr unsigned write_failures_tolerated() const noexcept { return n - w; }
+    [[nodiscard]] constexpr unsigned write_failures_tolerated() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return n - w;
+    }
 
-    [[nodiscard]] constexpr unsigned failures_tolerated() const noexcept { return n - larger(); }
+    [[nodiscard]] constexpr unsigned failures_tolerated() const noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return n - larger();
+    }
 
     [[nodiscard]] constexpr double miss_probability(unsigned writes = 1) const;
 
     [[nodiscard]] constexpr double read_availability(double up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         return probability_of_at_least(r, n, up);
     }
 
     [[nodiscard]] constexpr double write_availability(double up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         return probability_of_at_least(w, n, up);
     }
 
     [[nodiscard]] constexpr double availability(double up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         return probability_of_at_least(larger(), n, up);
     }
 
     [[nodiscard]] constexpr double read_availability(std::span<const double> up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(r, up);
     }
 
     [[nodiscard]] constexpr double write_availability(std::span<const double> up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(w, up);
     }
 
     [[nodiscard]] constexpr double availability(std::span<const double> up) const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
         COTERIE_ASSERT(up.size() == n);
         return probability_of_at_least(larger(), up);
     }
 
-    [[nodiscard]] constexpr count_of read_rule() const { return {r, node_set::all(n)}; }
+    [[nodiscard]] constexpr count_of read_rule() const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return {r, node_set::all(n)};
+    }
 
-    [[nodiscard]] constexpr count_of write_rule() const { return {w, node_set::all(n)}; }
+    [[nodiscard]] constexpr count_of write_rule() const {
+        COTERIE_DETAIL_REQUIRE_VALID(*this);
+        return {w, node_set::all(n)};
+    }
 
     [[nodiscard]] constexpr findings diagnose(const practice& use = {}) const;
 
@@ -21690,8 +22360,6 @@ constexpr bool gains_nothing(const nrw& c) noexcept {
     return c.n % 2 == 0 && c.r >= majority && c.w >= majority && c.n > c.r && c.n > c.w;
 }
 
-constexpr nrw majorities(unsigned n) noexcept { return {n, n / 2 + 1, n / 2 + 1}; }
-
 constexpr void repair(finding& f) {
     const auto [n, r, w] = f.found_in;
     f.repair = f.other_repair = f.found_in;
@@ -21701,8 +22369,8 @@ constexpr void repair(finding& f) {
             f.other_repair.w = n - r + 1;
             break;
         case finding_kind::writes_miss_writes: f.repair.w = f.other_repair.w = n / 2 + 1; break;
-        case finding_kind::no_failure_allowed: f.repair = f.other_repair = majorities(n); break;
-        case finding_kind::even_n: f.repair = f.other_repair = majorities(n - 1); break;
+        case finding_kind::no_failure_allowed: f.repair = f.other_repair = nrw::majority(n); break;
+        case finding_kind::even_n: f.repair = f.other_repair = nrw::majority(n - 1); break;
         default: break;
     }
 }
@@ -24378,7 +25046,8 @@ constexpr staleness::staleness(const nrw& c, const M& model, std::size_t trials,
     static_assert(coterie::detail::is_arithmetic_exact<M>,
                   "with -ffast-math a seed gives other results, and infinity is no number: compile "
                   "what simulates without it");
-    COTERIE_ASSERT(c.is_valid() && c.n <= node_set::max_nodes && trials > 0);
+    COTERIE_DETAIL_REQUIRE_VALID(c);
+    COTERIE_ASSERT(c.n <= node_set::max_nodes && trials > 0);
     for (auto* const delays : {&stale_, &reads_, &writes_}) delays->reserve(trials);
     std::array<replica_delays, node_set::max_nodes> all{};
     const std::size_t at_once = detail::has_independent_replicas<M> ? all.size() / c.n : 1;
@@ -25802,6 +26471,38 @@ struct retry_environment {
     Random& random;
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
+};
+
+namespace detail {
+
+template <class Environment>
+struct owned_environment {
+    explicit owned_environment(const Environment& env) : clock(env), sleeper(env), random(env) {}
+
+    Environment clock;
+    Environment sleeper;
+    Environment random;
+    no_budget& budget = endless_budget;
+    no_observer& observer = nobody;
+};
+
+}
+
+template <monotonic_clock Clock, class Sleeper, random_bit_generator Random, budget Budget,
+          observer Observer>
+    requires(!sleeper_fits<Sleeper, Clock&>)
+struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
+    Clock& clock;
+    Sleeper& sleeper;
+    Random& random;
+    Budget& budget = detail::endless_budget;
+    Observer& observer = detail::nobody;
+
+    COTERIE_DETAIL_DEPRECATED(
+        "A manual clock stands still during a real sleep, so no deadline comes. Use "
+        "coterie::test_environment, or manual_sleeper.")
+    constexpr ~retry_environment() {
+    }
 };
 
 #if COTERIE_DETAIL_AGGREGATE_GUIDES
@@ -27365,7 +28066,6 @@ bool hedge_state::on_failure(steady_time now, error_class e,
 }
 
 }
-#include <initializer_list>
 
 // <coterie/retry/detail/store_writer.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
@@ -28387,6 +29087,13 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
     return detail::make_attempts<result>(call, here.sleeper, operation, classify);
 }
 
+template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
+          class Classify>
+[[nodiscard]] auto retry_call(const retry_policy<Backoff>& policy, deadline until,
+                              const Environment& env, Operation&& operation, Classify&& classify) {
+    return retry::retry_call(policy, until, retry_environment{env, env, env}, operation, classify);
+}
+
 }
 
 // <coterie/retry/retry_async.hpp>
@@ -28411,8 +29118,13 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
         }
         const auto& error = result.error();
         if (const auto next = call.on_error(error, failure(classify(error)))) {
-            const bool is_time = co_await here.sleeper.sleep_until(*next);
-            if (!is_time) call.cancel();
+            if constexpr (coterie::detail::environment<
+                              std::remove_cvref_t<decltype(here.sleeper)>>) {
+                here.sleeper.sleep_until(*next);
+            } else {
+                const bool is_time = co_await here.sleeper.sleep_until(*next);
+                if (!is_time) call.cancel();
+            }
         }
         if (!call.begin_attempt())
             co_return detail::last_error<failed>(call, std::move(result.error()));
@@ -28430,6 +29142,16 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
     Classify classify) {
     return detail::await_attempts<Task, Result, Result>(
         std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
+}
+
+template <template <class...> class Task, class Result, backoff_policy Backoff,
+          coterie::detail::environment Environment, class Operation, class Classify>
+[[nodiscard]] Task<detail::retried<Result>> retry_async(retry_policy<Backoff> policy,
+                                                        deadline until, const Environment& env,
+                                                        Operation operation, Classify classify) {
+    return detail::await_attempts<Task, Result, Result>(
+        std::move(policy), until, detail::owned_environment(env), std::tuple(),
+        std::move(operation), std::move(classify));
 }
 
 }
@@ -28479,6 +29201,32 @@ public:
     template <backoff_policy Backoff, class... Parts>
     void start(const retry_policy<Backoff>&&, deadline,
                const retry_environment<Parts...>&) const = delete;
+
+    template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
+              class Classify>
+    [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
+                            const Environment& env, Operation&& operation,
+                            Classify&& classify) const {
+        return call(policy, until, retry_environment{env, env, env}, operation, classify);
+    }
+
+    template <template <class...> class Task, class Result, backoff_policy Backoff,
+              coterie::detail::environment Environment, class Operation, class Classify>
+    [[nodiscard]] auto call_async(const retry_policy<Backoff>& policy, deadline until,
+                                  const Environment& env, Operation operation,
+                                  Classify classify) const {
+        return detail::await_attempts<Task, Result, detail::guarded<Result>>(
+            policy, until, detail::owned_environment(env), gates_, std::move(operation),
+            std::move(classify));
+    }
+
+    template <backoff_policy Backoff, coterie::detail::environment Environment>
+    [[nodiscard]] auto start(const retry_policy<Backoff>& policy, deadline until,
+                             const Environment& env) const {
+        return call_state(policy, until, detail::owned_environment(env), gates_);
+    }
+    template <backoff_policy Backoff, coterie::detail::environment Environment>
+    void start(const retry_policy<Backoff>&&, deadline, const Environment&) const = delete;
 
 private:
     std::tuple<Gates...> gates_;
@@ -29440,6 +30188,745 @@ using atomic_watched_breaker =
 #define COTERIE_VERSION                         \
     COTERIE_DETAIL_QUOTE(COTERIE_VERSION_MAJOR) \
     "." COTERIE_DETAIL_QUOTE(COTERIE_VERSION_MINOR) "." COTERIE_DETAIL_QUOTE(COTERIE_VERSION_PATCH)
+
+#if !defined(COTERIE_WITHOUT_ADAPT)
+#include <ostream>
+#include <iterator>
+
+// <coterie/adapt/detail/compiler_names.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+constexpr std::string_view argument_in(std::string_view signature) {
+    signature.remove_suffix(1);
+    return signature.substr(signature.find("= ") + 2);
+}
+
+template <class T>
+constexpr auto spelling_of() {
+    return argument_in(__PRETTY_FUNCTION__);
+}
+template <auto Value>
+constexpr auto spelling_of() {
+    return argument_in(__PRETTY_FUNCTION__);
+}
+
+constexpr std::string_view name_in_library(std::string_view type) {
+    if (!type.starts_with("coterie::")) return {};
+    type.remove_prefix(9);
+
+    if (type.starts_with("v0")) type.remove_prefix(type.find("::") + 2);
+    const std::size_t open = type.find('<');
+    int depth = 0;
+    for (std::size_t i = open; i < type.size(); ++i) {
+        depth += type[i] == '<' ? 1 : type[i] == '>' ? -1 : 0;
+
+        if (depth == 0 && i + 1 != type.size()) return type;
+    }
+    return type.substr(0, open);
+}
+
+template <class T>
+inline constexpr std::string_view library_name = name_in_library(spelling_of<T>());
+
+template <std::size_t Size>
+struct name_literal {
+    char text[Size]{};
+
+    consteval name_literal(const char (&literal)[Size]) {
+        for (std::size_t i = 0; i < Size; ++i) text[i] = literal[i];
+    }
+};
+
+template <class T, name_literal... Names>
+concept library_type = ((library_name<T> == std::string_view(Names.text)) || ...);
+
+template <class E>
+concept scoped_enum = std::is_enum_v<E> && !std::is_convertible_v<E, std::underlying_type_t<E>>;
+
+template <class E>
+    requires scoped_enum<E>
+std::string_view enumerator_name(E e) {
+    constexpr std::size_t count = std::is_same_v<std::underlying_type_t<E>, bool> ? 2 : 64;
+    const auto spelling = [e]<std::size_t... I>(std::index_sequence<I...>) {
+        static constexpr std::string_view all[] = {spelling_of<static_cast<E>(I)>()...};
+        std::string_view found;
+        ((found = e == static_cast<E>(I) ? all[I] : found), ...);
+        return found;
+    }(std::make_index_sequence<count>());
+
+    const std::size_t end = spelling.find_last_of(":)");
+    if (end == std::string_view::npos || spelling[end] == ')') return {};
+    return spelling.substr(end + 1);
+}
+
+}
+
+// <coterie/adapt/detail/crdt_content.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+concept crdt_map = library_type<T, "crdt::lww_map", "crdt::or_map">;
+
+template <class T>
+concept crdt_set =
+    library_type<T, "crdt::g_set", "crdt::two_phase_set", "crdt::or_set", "crdt::rw_set">;
+
+template <library_type<"crdt::g_counter", "crdt::pn_counter", "crdt::bounded_counter",
+                       "crdt::lww_register", "crdt::max_register", "crdt::min_register",
+                       "replication::last_writer_wins">
+              T>
+auto crdt_content(const T& x) {
+    return x.value();
+}
+
+template <library_type<"crdt::ew_flag", "crdt::dw_flag"> T>
+bool crdt_content(const T& x) {
+    return x.is_enabled();
+}
+
+template <library_type<"crdt::mv_register", "replication::siblings"> T>
+auto crdt_content(const T& x) {
+    return x.values();
+}
+
+template <class T>
+concept crdt_cell = requires(const T& x) { detail::crdt_content(x); };
+
+template <class T>
+concept crdt_fields = requires { T::coterie_field_names; };
+
+template <crdt_fields T, class F>
+void for_each_named_field(const T& x, const F& f) {
+    std::string_view names = T::coterie_field_names;
+    const auto visit = [&](const auto& field) {
+        names.remove_prefix(names.find_first_not_of(", "));
+        const std::string_view name = names.substr(0, names.find_first_of(", "));
+        names.remove_prefix(name.size());
+        f(name, field);
+    };
+    x.coterie_fields()([&](const auto&... fields) { (visit(fields), ...); });
+}
+
+template <class T>
+concept library_crdt = crdt_map<T> || crdt_set<T> || crdt_cell<T> || crdt_fields<T>;
+
+}
+
+// <coterie/adapt/detail/value_text.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+struct text_writer {
+    std::string text;
+
+    template <class... Parts>
+    void operator()(const Parts&... parts) {
+        (append(parts), ...);
+    }
+
+private:
+    template <class T>
+    void append(const T& x) {
+        if constexpr (!text_form<T> && std::convertible_to<const T&, std::string_view>) {
+            append_printable(text, x);
+        } else {
+            put_element_text(*this, x);
+        }
+    }
+};
+
+template <class T>
+concept library_value = (!library_name<T>.empty() || crdt_fields<T>) && !text_form<T> &&
+                        requires(text_writer& out, const T& x) { put_value_text(out, x); };
+
+template <class T>
+concept printable_value = text_form<T> || library_value<T>;
+
+template <class T>
+concept formatted_as_range = library_type<T, "crdt::g_set", "crdt::or_set", "quorum::findings">;
+
+template <class T>
+concept printable_part = requires(text_writer& out, const T& x) { put_element_text(out, x); };
+
+template <class Range>
+using element_of = std::remove_cvref_t<decltype(*std::declval<const Range&>().begin())>;
+
+template <printable_value T, class Use>
+decltype(auto) with_value_text(const T& x, const Use& use) {
+    if constexpr (text_form<T>) {
+        return coterie::with_text(x, use);
+    } else {
+        text_writer out;
+        put_value_text(out, x);
+        return use(std::string_view(out.text));
+    }
+}
+
+template <class Range>
+void put_list(text_writer& out, const Range& range) {
+    out("[");
+    const char* separator = "";
+    for (const auto& x : range) {
+        out(std::exchange(separator, ", "));
+        put_element_text(out, x);
+    }
+    out("]");
+}
+
+template <class Range>
+void put_map(text_writer& out, const Range& range) {
+    out("{");
+    const char* separator = "";
+    for (const auto& [key, value] : range) {
+        out(std::exchange(separator, ", "));
+        put_element_text(out, key);
+        out(": ");
+        put_element_text(out, value);
+    }
+    out("}");
+}
+
+template <class T>
+    requires printable_value<T> || std::is_arithmetic_v<T> ||
+             std::convertible_to<const T&, std::string_view>
+void put_element_text(text_writer& out, const T& x) {
+    if constexpr (printable_value<T>) {
+        with_value_text(x, [&out](std::string_view text) { out.text += text; });
+    } else if constexpr (std::same_as<T, bool>) {
+        out(x ? "true" : "false");
+    } else if constexpr (std::same_as<T, char>) {
+        out("'", std::string_view(&x, 1), "'");
+    } else if constexpr (std::is_arithmetic_v<T>) {
+        char digits[64];
+        const char* const end = std::to_chars(digits, std::end(digits), +x).ptr;
+        out.text.append(digits, static_cast<std::size_t>(end - digits));
+    } else {
+        std::string escaped;
+        for (const char c : std::string_view(x)) {
+            if (c == '"' || c == '\\') escaped += '\\';
+            escaped += c;
+        }
+        out("\"", escaped, "\"");
+    }
+}
+
+template <printable_part First, printable_part Second>
+void put_element_text(text_writer& out, const std::pair<First, Second>& x) {
+    out("(");
+    put_element_text(out, x.first);
+    out(", ");
+    put_element_text(out, x.second);
+    out(")");
+}
+
+template <class T>
+    requires(!printable_value<T> && !std::convertible_to<const T&, std::string_view> &&
+             requires(const T& x) { x.data(); } && printable_part<element_of<T>>)
+void put_element_text(text_writer& out, const T& x) {
+    put_list(out, x);
+}
+
+template <class E>
+void put_enum(text_writer& out, E e) {
+    const std::string_view name = enumerator_name(e);
+    name.empty() ? out(+static_cast<std::underlying_type_t<E>>(e)) : out(name);
+}
+
+template <class E>
+    requires scoped_enum<E>
+void put_value_text(text_writer& out, E e) {
+    put_enum(out, e);
+}
+
+template <crdt_set T>
+    requires printable_part<element_of<T>>
+void put_value_text(text_writer& out, const T& x) {
+    put_list(out, x);
+}
+
+template <class T>
+    requires(crdt_map<T> ||
+             library_type<T, "causality::version_vector", "causality::vector_clock">) &&
+            printable_part<element_of<T>>
+void put_value_text(text_writer& out, const T& x) {
+    put_map(out, x);
+}
+
+template <crdt_cell T, class Content = decltype(crdt_content(std::declval<const T&>()))>
+    requires printable_part<std::remove_cv_t<std::remove_pointer_t<Content>>>
+void put_value_text(text_writer& out, const T& x) {
+    const Content content = crdt_content(x);
+    if constexpr (std::is_pointer_v<Content>) {
+        content == nullptr ? out("none") : put_element_text(out, *content);
+    } else {
+        put_element_text(out, content);
+    }
+}
+
+template <crdt_fields T>
+void put_value_text(text_writer& out, const T& x) {
+    out("{");
+    const char* separator = "";
+    for_each_named_field(x, [&]<class Field>(std::string_view name, const Field& field) {
+        out(std::exchange(separator, ", "), name, ": ");
+
+        if constexpr (printable_part<Field>) {
+            put_element_text(out, field);
+        } else {
+            out("?");
+        }
+    });
+    out("}");
+}
+
+template <library_type<"replication::lattice_value"> T>
+    requires printable_part<std::remove_cvref_t<decltype(std::declval<T>().state())>>
+void put_value_text(text_writer& out, const T& x) {
+    out(x.state());
+}
+
+template <library_type<"causality::dot"> T>
+    requires printable_part<decltype(T::replica)>
+void put_value_text(text_writer& out, const T& x) {
+    out(x.replica, ":", x.counter);
+}
+
+template <library_type<"causality::dot_range"> T>
+    requires printable_part<decltype(T::replica)>
+void put_value_text(text_writer& out, const T& x) {
+    out(x.replica, ":", x.first);
+    if (x.last != x.first) out("-", x.last);
+}
+
+template <library_type<"causality::causal_context"> T>
+    requires printable_part<typename T::range>
+void put_value_text(text_writer& out, const T& x) {
+    out("{");
+    const char* separator = "";
+    x.for_each_range([&](const auto& range) { out(std::exchange(separator, ", "), range); });
+    out("}");
+}
+
+template <library_type<"causality::dotted_version_vector_set"> T>
+    requires printable_part<decltype(std::declval<T>().values())> &&
+             printable_part<typename T::context_type>
+void put_value_text(text_writer& out, const T& x) {
+    out(x.values(), " at ", x.context());
+}
+
+template <library_type<"causality::lamport_timestamp"> T>
+    requires printable_part<decltype(T::replica)>
+void put_value_text(text_writer& out, const T& x) {
+    out(x.time, "@", x.replica);
+}
+
+void put_value_text(text_writer& out, const library_type<"causality::lamport_clock"> auto& x) {
+    out(x.time());
+}
+
+void put_value_text(text_writer& out, const library_type<"causality::clock_interval"> auto& x) {
+    out("[", x.earliest.time_since_epoch().count(), "ns, ", x.latest.time_since_epoch().count(),
+        "ns] ", x.status);
+}
+
+void put_value_text(text_writer& out, const library_type<"causality::clock_error_bound"> auto& x) {
+    out(x.status, ", max_error=", x.max_error.count(),
+        "ns, drift_per_second=", x.drift_per_second.count(), "ns");
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::nrw"> auto& x) {
+    out("N=", x.n, ", R=", x.r, ", W=", x.w);
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::count_of"> auto& x) {
+    out(x.needed, " of ", x.nodes);
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::level_at"> auto& x) {
+    out(x.level, " in data centre ", x.datacenter);
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::level_miss"> auto& x) {
+    out("read ", x.read, " misses write ", x.write);
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::findings"> auto& x) {
+    put_list(out, x);
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::expression"> auto& x) {
+    out(x.to_string());
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::quorum_system"> auto& x) {
+    out("reads ", x.reads(), ", writes ", x.writes());
+}
+
+void put_value_text(text_writer& out, const library_type<"quorum::tally"> auto& x) {
+    out(x.state(), ": answered ", x.answers(), ", failed ", x.failures(), ", pending ",
+        x.pending());
+}
+
+void put_value_text(text_writer& out, const library_type<"id::worker_lease"> auto& x) {
+    out("worker ", x.worker, ", fencing token ", x.fencing_token);
+    if (x.expires != decltype(x.expires)::max())
+        out(", until ", x.expires.time_since_epoch().count(), "ns");
+}
+
+void put_value_text(text_writer& out, const library_type<"placement::node"> auto& x) {
+    out(x.name, " (weight ", x.weight);
+    if (!x.zone.empty()) out(", zone ", x.zone);
+    if (!x.rack.empty()) out(", rack ", x.rack);
+    out(")");
+}
+
+void put_value_text(text_writer& out, const library_type<"placement::moved_range"> auto& x) {
+    out("[", x.first, ", ", x.last, "] from node ", x.from, " to node ", x.to);
+}
+
+void put_value_text(text_writer& out, const library_type<"retry::sequence_number"> auto& x) {
+    out(x.epoch, ":", x.sequence);
+}
+
+template <class E>
+void put_error(text_writer& out, const E& e) {
+    if constexpr (printable_part<E>) {
+        out(e);
+    } else if constexpr (requires { e.message(); }) {
+        out(e.message());
+    } else if constexpr (requires { e.what(); }) {
+        out(e.what());
+    } else if constexpr (scoped_enum<E> && requires { make_error_code(e).message(); }) {
+        out(make_error_code(e).message());
+    } else if constexpr (scoped_enum<E>) {
+        put_enum(out, e);
+    } else {
+        out("error");
+    }
+}
+
+void put_value_text(text_writer& out, const library_type<"retry::retry_error"> auto& x) {
+
+    if (x.attempts == 0) return out(x.reason, " before the first attempt");
+    put_error(out, x.error);
+    out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
+        x.may_be_done ? "; may be done)" : ")");
+}
+
+void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {
+    x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
+}
+
+}
+
+// <coterie/adapt/print.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <detail::library_value T>
+[[nodiscard]] std::string to_string(const T& x) {
+    return detail::with_value_text(x, [](std::string_view text) { return std::string(text); });
+}
+
+template <detail::printable_value T>
+std::ostream& operator<<(std::ostream& out, const T& x) {
+    detail::with_value_text(x, [&out](std::string_view text) { out << text; });
+    return out;
+}
+
+template <class Result, class T = typename Result::value_type,
+          class E = typename Result::error_type>
+    requires std::same_as<Result, expected<T, E>> &&
+             (detail::printable_value<E> || detail::printable_value<T>)
+std::ostream& operator<<(std::ostream& out, const Result& result) {
+    detail::text_writer writer;
+    if (!result.has_value()) {
+        writer("error: ");
+        detail::put_error(writer, result.error());
+    } else if constexpr (detail::printable_part<T>) {
+        writer(*result);
+    } else if constexpr (requires { out << *result; }) {
+        return out << *result;
+    } else {
+        writer("ok");
+    }
+    return out << writer.text;
+}
+
+namespace causality { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace consensus { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace coordination { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace crdt { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace id { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace membership { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace placement { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace quorum { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+namespace retry { using COTERIE_DETAIL_ABI::operator<<, COTERIE_DETAIL_ABI::to_string; }
+
+}
+
+using coterie::operator<<;
+
+#endif
+
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
+#include <stdexcept>
+
+#endif
+
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+
+// <coterie/core/detail/start_number.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+[[nodiscard]] inline std::uint64_t start_number(std::string_view name, std::uint64_t boot,
+                                                steady_time now) noexcept {
+    std::byte drawn[sizeof boot] = {};
+    if (boot == 0 && system_entropy::fill(drawn).has_value())
+        boot = load<std::uint64_t, std::endian::little>(drawn);
+    return rng(boot, name, static_cast<std::uint64_t>(now.time_since_epoch().count()))() | 1;
+}
+
+}
+
+#endif
+
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
+
+// <coterie/adapt/detail/retry_parts.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
+
+template <class Exception>
+struct permanent;
+
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
+
+template <class Exception>
+struct listed {
+    using type = Exception;
+    static constexpr bool is_permanent = false;
+};
+template <class Exception>
+struct listed<permanent<Exception>> {
+    using type = Exception;
+    static constexpr bool is_permanent = true;
+};
+
+template <class First, class Later>
+concept hides = listed<First>::is_permanent != listed<Later>::is_permanent &&
+                (std::is_same_v<typename listed<First>::type, typename listed<Later>::type> ||
+                 std::is_base_of_v<typename listed<First>::type, typename listed<Later>::type>);
+
+template <class First, class... Rest>
+void visit_exception(const std::exception_ptr& thrown, const auto& f) {
+    static_assert(
+        !(hides<First, Rest> || ...),
+        "list a derived exception before its base class, as in a series of catch clauses");
+    try {
+        std::rethrow_exception(thrown);
+    } catch (const typename listed<First>::type& e) {
+        f(listed<First>(), e);
+    } catch (...) {
+        if constexpr (sizeof...(Rest) > 0) {
+            visit_exception<Rest...>(thrown, f);
+        } else {
+            throw;
+        }
+    }
+}
+
+template <class... Exceptions>
+struct caught {
+    static_assert(sizeof...(Exceptions) > 0,
+                  "name the exceptions to retry, as in retry_on<std::system_error>(...)");
+
+    static caught current() {
+        const std::exception_ptr now = std::current_exception();
+
+        if (!now) throw;
+        visit_exception<Exceptions...>(now, [](auto, const auto&) {});
+        return {now};
+    }
+
+    std::exception_ptr thrown;
+};
+
+template <class Classify, class E>
+retry::failure failure_of(Classify& classify, const E& error) {
+    if constexpr (std::is_same_v<std::remove_const_t<Classify>, retry::error_class>) {
+        return classify;
+    } else {
+        return classify(error);
+    }
+}
+
+template <class Classify, class... Exceptions>
+retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
+    retry::failure f;
+    visit_exception<Exceptions...>(error.thrown, [&]<class Entry>(Entry, const auto& e) {
+        if constexpr (Entry::is_permanent) {
+            f = retry::error_class::permanent;
+        } else {
+            f = detail::failure_of(classify, e);
+        }
+    });
+    return f;
+}
+
+template <class Operation>
+auto start_attempt(Operation& operation, [[maybe_unused]] retry::attempt a) {
+    if constexpr (std::is_invocable_v<Operation&, retry::attempt>) {
+        return operation(a);
+    } else {
+        return operation();
+    }
+}
+
+template <class Operation>
+using attempt_result = decltype(detail::start_attempt(std::declval<Operation&>(), {}));
+
+template <class T>
+concept awaitable = requires(T value) { value.await_resume(); } ||
+                    requires(T value) { std::move(value).operator co_await(); } ||
+                    requires(T value) { value.operator co_await(); } ||
+                    requires(T value) { operator co_await(std::move(value)); };
+
+template <class Operation>
+concept is_no_coroutine_or_else_call_async_retry_on = !awaitable<attempt_result<Operation>>;
+
+class lazy_rng {
+public:
+    static constexpr std::uint64_t min() noexcept { return rng::min(); }
+    static constexpr std::uint64_t max() noexcept { return rng::max(); }
+
+    std::uint64_t operator()() noexcept {
+        if (!random_)
+            random_.emplace(coterie::detail::start_number("retry", 0, steady_clock::now()));
+        return (*random_)();
+    }
+
+private:
+    std::optional<rng> random_;
+};
+
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::retry::detail {
+
+template <class... Exceptions>
+struct error_hook<adapt::detail::caught<Exceptions...>> {
+    static void tell(auto& observer, const adapt::detail::caught<Exceptions...>& error,
+                     const failed_attempt& a) {
+        adapt::detail::visit_exception<Exceptions...>(
+            error.thrown, [&]<class E>(auto, const E& e) { error_hook<E>::tell(observer, e, a); });
+    }
+};
+
+}
+
+// <coterie/adapt/retry_on.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
+
+template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budget,
+          retry::observer Observer = retry::no_observer>
+struct retry_options {
+
+    retry::deadline
+        until{};
+
+    Gates gates = Gates();
+
+    Budget& budget = retry::detail::endless_budget;
+
+    Observer& observer = retry::detail::nobody;
+};
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+retry_options(...) -> retry_options<>;
+#endif
+
+template <class Exception>
+struct permanent {};
+
+class call_refused : public std::runtime_error {
+public:
+    explicit call_refused(retry::gate_kind by)
+        : std::runtime_error(std::string("no attempt was made: refused by the ") + describe(by)),
+          refused_by_(by) {}
+
+    [[nodiscard]] retry::gate_kind refused_by() const noexcept { return refused_by_; }
+
+private:
+    retry::gate_kind refused_by_;
+};
+
+namespace detail {
+
+template <class Result>
+Result::value_type value_or_throw(Result& result, const std::exception_ptr& last) {
+    if (result.has_value()) return *std::move(result);
+    if (last) std::rethrow_exception(last);
+    throw call_refused(result.error().error.refused_by);
+}
+
+}
+
+template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+          class Operation, class Classify = retry::error_class>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
+auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
+              retry::deadline until, const retry::retry_environment<Parts...>& here,
+              Operation&& operation, Classify&& classify = retry::error_class::transient) {
+    using value = detail::attempt_result<Operation>;
+    using error = detail::caught<Exceptions...>;
+
+    std::exception_ptr last;
+    const auto attempt = [&](retry::attempt a) -> expected<value, error> {
+        try {
+            if constexpr (std::is_void_v<value>) {
+                detail::start_attempt(operation, a);
+                return {};
+            } else {
+                return detail::start_attempt(operation, a);
+            }
+        } catch (...) {
+            last = std::current_exception();
+            return unexpected(error::current());
+        }
+    };
+    auto result = gates.call(policy, until, here, attempt,
+                             [&](const error& e) { return detail::failure_of(classify, e); });
+    return detail::value_or_throw(result, last);
+}
+
+template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
+          class Classify = retry::error_class, class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
+auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+              Classify&& classify = retry::error_class::transient, const Options& options = {}) {
+    steady_clock clock;
+    blocking_sleeper sleeper;
+    detail::lazy_rng random;
+    const retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
+                                          classify);
+}
+
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
+          class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, Classify&& classify = retry::error_class::transient,
+              const Options& options = {}) {
+    const retry::retry_environment here{env, env, env, options.budget, options.observer};
+    return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
+                                          classify);
+}
+
+}
+
+#endif
 
 #if defined(COTERIE_WITH_CHECK)
 
@@ -40596,27 +42083,6 @@ COTERIE_DETAIL_DECL bool detail::raft_state::may_hibernate(std::uint64_t last,
 #endif
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
-
-// <coterie/core/detail/start_number.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-[[nodiscard]] inline std::uint64_t start_number(std::string_view name, std::uint64_t boot,
-                                                steady_time now) noexcept {
-    std::byte drawn[sizeof boot] = {};
-    if (boot == 0 && system_entropy::fill(drawn).has_value())
-        boot = load<std::uint64_t, std::endian::little>(drawn);
-    return rng(boot, name, static_cast<std::uint64_t>(now.time_since_epoch().count()))() | 1;
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/impl/raft/lifecycle.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -57146,7 +58612,6 @@ private:
 
 #if defined(COTERIE_WITH_REPLICATION)
 #include <deque>
-#include <memory>
 
 // <coterie/replication/clock.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {

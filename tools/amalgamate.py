@@ -3,8 +3,8 @@
 """Writes the library as one file, single_include/coterie.hpp, for Compiler Explorer and quick trials.
 
 The file holds each header that needs the standard library alone, once, without its comments. What
-coterie/coterie.hpp includes is always compiled. A header of another room is compiled where the user defines
-COTERIE_WITH_<ROOM>: all rooms together take a compiler three times as long.
+coterie/coterie.hpp includes is always compiled, and by default so are the ADAPTERS. A header of another room is
+compiled where the user defines COTERIE_WITH_<ROOM>: all rooms together take a compiler three times as long.
 """
 
 import argparse
@@ -15,6 +15,12 @@ import headers
 
 TARGET = headers.ROOT / "single_include" / "coterie.hpp"
 COMMAND = "python3 tools/amalgamate.py"
+
+# The adapters that the README's programs use, each with the condition under which it is compiled.
+ADAPTERS = {
+    "adapt/print": "!defined(COTERIE_WITHOUT_ADAPT)",
+    "adapt/retry_on": "(!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))",
+}
 
 # A comment, or what may hold the characters of one. A digit separator is no quote.
 TOKEN = re.compile(
@@ -35,7 +41,8 @@ ABOUT = """\
 // coterie {version}: the headers in one file, for Compiler Explorer and quick trials.
 // {command} makes this file from include/coterie. Do not edit it.
 //
-// It holds what <coterie/coterie.hpp> holds. Define a macro before the include to get another room:
+// It holds what <coterie/coterie.hpp> holds, and adapt/print.hpp and adapt/retry_on.hpp unless
+// COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another room:
 {macros}
 //
 {licence}
@@ -66,6 +73,11 @@ def macro(room):
     return f"COTERIE_WITH_{room.upper()}"
 
 
+def condition_of(part: str) -> str:
+    """The condition under which a module or an adapter is compiled."""
+    return ADAPTERS.get(part, f"defined({macro(part)})")
+
+
 def rooms():
     """The rooms that are not in coterie.hpp and have a header of their name."""
     return [header.removesuffix(".hpp") for header in headers.all_headers()
@@ -75,7 +87,7 @@ def rooms():
 def wanted_by():
     """For each header, the rooms that need it; none for what is always there."""
     wanted = {header: set() for header in headers.reached_from("coterie.hpp")}
-    for room in rooms():
+    for room in (*ADAPTERS, *rooms()):
         for header in headers.reached_from(f"{room}.hpp"):
             if header not in wanted or wanted[header]:
                 wanted.setdefault(header, set()).add(room)
@@ -100,7 +112,7 @@ class Writer:
         if self.open_for:
             self.text.append("\n#endif\n")
         if needed_by:
-            self.text.append(f"\n#if {' || '.join(f'defined({macro(room)})' for room in sorted(needed_by))}\n")
+            self.text.append(f"\n#if {' || '.join(condition_of(room) for room in sorted(needed_by))}\n")
         self.open_for = needed_by
 
     def put(self, needed_by, lines, title=""):
@@ -154,9 +166,10 @@ def amalgamated():
         licence="\n".join(f"// {line}".rstrip() for line in licence), **version),
         "#pragma once\n\n",
         GUARD.format(umbrellas="".join(
-            f"#ifdef {macro(room)}\n#include <coterie/{room}.hpp>\n#endif\n" for room in rooms()), **version)]
+            f"#if {condition_of(room)}\n#include <coterie/{room}.hpp>\n#endif\n"
+            for room in (*ADAPTERS, *rooms())), **version)]
     writer = Writer()
-    for umbrella in ("coterie", *rooms()):
+    for umbrella in ("coterie", *ADAPTERS, *rooms()):
         writer.add(f"{umbrella}.hpp")
     writer.switch(frozenset())
     text += writer.text

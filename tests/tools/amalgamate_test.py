@@ -4,6 +4,7 @@
 import concurrent.futures
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -69,7 +70,7 @@ class SingleHeader(unittest.TestCase):
                              "-DCOTERIE_DETAIL_REQUIRE_VALID(options)=options", f"-I{folder}").split()
 
     def code_is_the_same(self, rooms):
-        usual = "".join(f"#include <coterie/{header}.hpp>\n" for header in ("coterie", *rooms))
+        usual = "".join(f"#include <coterie/{header}.hpp>\n" for header in ("coterie", *amalgamate.ADAPTERS, *rooms))
         single = "".join(f"#define {amalgamate.macro(room)}\n" for room in rooms) + SINGLE
         name = "_".join(rooms[:2])
         return (self.tokens(f"{name}_usual.cpp", usual, headers.INCLUDE),
@@ -104,6 +105,19 @@ class SingleHeader(unittest.TestCase):
         self.compiler("second_cxx20.cpp", SECOND.replace("HEADERS", SINGLE), *flags, "-c", "-o", second)
         self.compiler("first_cxx20.cpp", FIRST.replace("HEADERS", SINGLE), *flags, second, "-o", program)
         self.assertEqual(run(program), OUTPUT)
+
+    def test_compiles_the_programs_of_the_readme(self):
+        programs = re.findall(r"```cpp\n(.*?)```", (headers.ROOT / "README.md").read_text(), re.DOTALL)
+        self.assertTrue(programs)
+        for program in programs:
+            text = re.sub(r"#include <coterie/.+>", SINGLE, program)
+            self.compiler("readme.cpp", text, f"-I{self.path / 'single'}", "-fsyntax-only")
+
+    def test_adapters_can_be_left_out(self):
+        flags = f"-I{self.path / 'single'}", "-fsyntax-only"
+        self.compiler("bare.cpp", SINGLE, *flags, "-fno-exceptions", "-fno-rtti")
+        text = f"{SINGLE}\nusing namespace coterie;\nint adapt();\nint result = adapt();\n"
+        self.compiler("own_name.cpp", text, *flags, "-DCOTERIE_WITHOUT_ADAPT")
 
     def test_stands_beside_the_usual_headers(self):
         text = f"#include <coterie/id/ulid.hpp>\n{SINGLE}\n#include <coterie/core/text.hpp>\n"
