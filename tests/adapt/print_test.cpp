@@ -316,8 +316,9 @@ TEST_CASE("a result prints its value or its error, also in a failed assertion") 
 
 namespace with_own_operator {
 
-template <class T, class E>
-std::ostream& operator<<(std::ostream& out, const coterie::expected<T, E>&) {
+template <class Char, class T, class E>
+std::basic_ostream<Char>& operator<<(std::basic_ostream<Char>& out,
+                                     const coterie::expected<T, E>&) {
     return out << "mine";
 }
 

@@ -44,3 +44,16 @@ TEST_CASE("clocks are concurrent if each has an event that the other lacks") {
     third.insert(causality::dot<int>{7, 3});
     CHECK(concurrent(first, third));
 }
+
+namespace with_own_function {
+
+template <class T>
+bool concurrent(const T& a, const T& b) {
+    return !(a < b) && !(b < a);
+}
+
+TEST_CASE("a program's own concurrent takes precedence") {
+    CHECK(concurrent(vector_clock<>(), vector_clock<>()));
+}
+
+}  // namespace with_own_function

@@ -46,7 +46,9 @@ TEST_CASE("an environment advances both clocks, and steps the wall clock alone")
     CHECK(env.sleep_for(seconds(-2)));
     CHECK(env.elapsed() == seconds(28));
     CHECK(wall.now() == start + seconds(3));
-    CHECK(test::broken_precondition([&] { env.advance(seconds(-2)); }).ends_with(">= 0"));
+    CHECK(test::broken_precondition([&] {
+              env.advance(seconds(-2));
+          }).ends_with("step_wall_clock\""));
 }
 
 TEST_CASE("the clocks of an environment never wrap") {

@@ -16,7 +16,6 @@
 #include <coterie/retry/attempt.hpp>
 
 #if COTERIE_MUST_FAIL
-#include <coterie/id/generate.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/snowflake_generator.hpp>
 #endif
@@ -53,10 +52,8 @@ struct orders : id::layouts::twitter {
     static inline sys_milliseconds epoch;  // error: id::configured_epoch
 };
 
-void first_guesses(test_environment& env) {
+void first_guess() {
     id::snowflake_generator<orders>(id::static_lease(1)).next().value();
-    id::generate_ulid(env).value();  // error: id::ulid_generator ids(env)
-    id::generate_uuid_v7(env).value();  // error: id::uuid_v7_generator ids(env)
 }
 #endif
 // clang-format on

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <iomanip>
+#include <istream>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -33,14 +34,13 @@ template <class Id>
 void check_blobs(Id wanted) {
     const auto bytes = wanted.bytes();
     std::vector<std::byte> blob(bytes.begin(), bytes.end());
-    CHECK(Id::from_bytes(blob).value() == wanted);
+    CHECK(Id::from_blob(blob).value() == wanted);
     const std::string text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-    CHECK(Id::from_bytes(text).value() == wanted);
-    CHECK(Id::from_bytes(text + 'x').error() ==
-          parse_error{parse_errc::wrong_length, bytes.size()});
+    CHECK(Id::from_blob(text).value() == wanted);
+    CHECK(Id::from_blob(text + 'x').error() == parse_error{parse_errc::wrong_length, bytes.size()});
     blob.pop_back();
-    CHECK(Id::from_bytes(blob).error() == parse_error{parse_errc::wrong_length, blob.size()});
-    CHECK(Id::from_bytes(nullptr, 0).error() == parse_error{parse_errc::wrong_length, 0});
+    CHECK(Id::from_blob(blob).error() == parse_error{parse_errc::wrong_length, blob.size()});
+    CHECK(Id::from_blob(nullptr, 0).error() == parse_error{parse_errc::wrong_length, 0});
 }
 
 template <class Id>
@@ -63,7 +63,7 @@ TEST_CASE("an id is read from a blob of its length only") {
     check_blobs(some_ulid);
     check_blobs(some_uuid);
     check_blobs(some_tweet);
-    CHECK(tweet_id::from_bytes(std::vector<unsigned char>(8, 0xFF)).error().code ==
+    CHECK(tweet_id::from_blob(std::vector<unsigned char>(8, 0xFF)).error().code ==
           parse_errc::out_of_range);
 }
 
@@ -104,4 +104,22 @@ TEST_CASE("a stream refuses a word that is no id, and keeps the old id") {
         CHECK(in.fail());
         CHECK(kept == some_ulid);
     }
+}
+
+namespace {
+
+// It is a template in its stream, so it is neither more nor less specialized than the library's operator.
+template <class Stream>
+Stream& operator>>(Stream& in, id::snowflake<id::layouts::mastodon>& x) {
+    x = 7_mastodon;
+    return in;
+}
+
+}  // namespace
+
+TEST_CASE("a program's own operator for reading ids takes precedence") {
+    std::istream in(nullptr);
+    id::snowflake<id::layouts::mastodon> read;
+    in >> read;
+    CHECK(read.value() == 7);
 }

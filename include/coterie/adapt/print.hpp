@@ -10,12 +10,12 @@
 // adapt/fmt.hpp and adapt/format.hpp give the same texts to {fmt} and std::format. The texts are for people: a CRDT
 // shows its value without its metadata. Use the codecs (core/wire.hpp) to store or send a value.
 
-#include <concepts>
 #include <ostream>
 #include <string>
 #include <string_view>
 
 #include <coterie/adapt/detail/value_text.hpp>
+#include <coterie/core/detail/last_resort.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
@@ -35,13 +35,10 @@ std::ostream& operator<<(std::ostream& out, const T& x) {
 }
 
 /// Writes the value of a result, "ok" if the value has no text, or "error: " and the error.
-///
-/// The parameter is no `expected<T, E>`, so that a program's own operator for all results takes precedence.
-template <class Result, class T = typename Result::value_type,
-          class E = typename Result::error_type>
-    requires std::same_as<Result, expected<T, E>> &&
-             (detail::printable_value<E> || detail::printable_value<T>)
-std::ostream& operator<<(std::ostream& out, const Result& result) {
+template <class T, class E>
+    requires detail::printable_value<E> || detail::printable_value<T>
+std::ostream& operator<<(detail::last_resort<std::ostream> stream, const expected<T, E>& result) {
+    std::ostream& out = stream.value;
     detail::text_writer writer;
     if (!result.has_value()) {
         writer("error: ");

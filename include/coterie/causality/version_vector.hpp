@@ -28,6 +28,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/last_resort.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -119,8 +120,8 @@ private:
 /// Returns whether each of two vectors, clocks or contexts has seen an event that the other has not.
 template <class T>
     requires(!T::is_totally_ordered) && std::three_way_comparable<T>
-[[nodiscard]] bool concurrent(const T& a, const T& b) {
-    return (a <=> b) == std::partial_ordering::unordered;
+[[nodiscard]] bool concurrent(const T& a, coterie::detail::last_resort<const T> b) {
+    return (a <=> b.value) == std::partial_ordering::unordered;
 }
 
 // --- details ---------------------------------------------------------------------------------------

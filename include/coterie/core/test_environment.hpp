@@ -94,7 +94,8 @@ public:
 
     /// Moves both clocks forward. Requires: d >= 0.
     void advance(saturated_nanoseconds d) const noexcept {
-        COTERIE_ASSERT(std::chrono::nanoseconds(d).count() >= 0);
+        COTERIE_ASSERT(std::chrono::nanoseconds(d).count() >= 0 &&
+                       "to go back, call step_wall_clock");
         sleep_for(d);
     }
 

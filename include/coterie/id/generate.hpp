@@ -43,7 +43,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 /// Makes a version 4 UUID of the entropy of a test_environment.
 template <coterie::detail::environment Environment>
-[[nodiscard]] expected<uuid, id_error> generate_uuid_v4(const Environment& env);
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v4_from(const Environment& env);
 
 /// Gives the calling thread's generators new random bits. Call it after a virtual machine was cloned or restored.
 inline void reseed_this_thread() noexcept;
@@ -133,23 +133,8 @@ inline expected<uuid, id_error> generate_uuid_v4() {
 }
 
 template <coterie::detail::environment Environment>
-expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
+expected<uuid, id_error> generate_uuid_v4_from(const Environment& env) {
     return detail::make_uuid_v4(env);
-}
-
-// The ids of one millisecond grow only if a generator keeps the last id. These two overloads name that generator.
-template <coterie::detail::environment Environment>
-expected<ulid, id_error> generate_ulid(const Environment&) {
-    static_assert(sizeof(Environment) == 0,
-                  "write id::ulid_generator ids(env), and call ids.next()");
-    return {};
-}
-
-template <coterie::detail::environment Environment>
-expected<uuid, id_error> generate_uuid_v7(const Environment&) {
-    static_assert(sizeof(Environment) == 0,
-                  "write id::uuid_v7_generator ids(env), and call ids.next()");
-    return {};
 }
 
 inline void reseed_this_thread() noexcept {

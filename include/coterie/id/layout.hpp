@@ -89,8 +89,8 @@ public:
     }
 
     /// Returns the epoch. Requires: it was set.
-    operator sys_milliseconds()
-        const noexcept {  // NOLINT(google-explicit-constructor): it stands for a constant
+    // NOLINTNEXTLINE(google-explicit-constructor): it stands for a constant
+    operator sys_milliseconds() const noexcept {
         COTERIE_ASSERT(epoch_ != unset && "call epoch.set() before you use the layout");
         return epoch_;
     }

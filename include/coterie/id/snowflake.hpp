@@ -101,16 +101,16 @@ public:
 
     /// Makes the id of its 8 bytes, big-endian. Errors: as from_value.
     [[nodiscard]] static constexpr expected<snowflake, parse_error> from_bytes(
-        std::span<const std::byte, 8> bytes) noexcept;
+        std::span<const std::byte, 8> bytes) noexcept;  // For any other length, call from_blob.
 
     /// Makes an id of bytes of unchecked length, such as a vector, a string or a database blob.
     /// Errors: wrong_length, out_of_range.
-    template <detail::blob<8> Blob>
-    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const Blob& blob) noexcept {
-        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    template <detail::blob Blob>
+    [[nodiscard]] static expected<snowflake, parse_error> from_blob(const Blob& blob) noexcept {
+        return from_blob(std::data(blob), static_cast<std::size_t>(std::size(blob)));
     }
-    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const void* data,
-                                                                     std::size_t size) noexcept {
+    [[nodiscard]] static expected<snowflake, parse_error> from_blob(const void* data,
+                                                                    std::size_t size) noexcept {
         return detail::id_of_blob<snowflake, 8>(data, size);
     }
 
@@ -318,7 +318,7 @@ constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::parse(
 
 template <snowflake_layout Layout>
 constexpr expected<snowflake<Layout>, parse_error> snowflake<Layout>::from_bytes(
-    std::span<const std::byte, 8> bytes) noexcept {
+    std::span<const std::byte, 8> bytes) noexcept {  // For any other length, call from_blob.
     return from_value(detail::load<std::uint64_t, std::endian::big>(bytes.data()));
 }
 

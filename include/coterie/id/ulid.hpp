@@ -61,12 +61,12 @@ public:
 
     /// Makes an id of bytes of unchecked length, such as a vector, a string or a database blob.
     /// Errors: wrong_length.
-    template <detail::blob<16> Blob>
-    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const Blob& blob) noexcept {
-        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    template <detail::blob Blob>
+    [[nodiscard]] static expected<ulid, parse_error> from_blob(const Blob& blob) noexcept {
+        return from_blob(std::data(blob), static_cast<std::size_t>(std::size(blob)));
     }
-    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const void* data,
-                                                                std::size_t size) noexcept {
+    [[nodiscard]] static expected<ulid, parse_error> from_blob(const void* data,
+                                                               std::size_t size) noexcept {
         return detail::id_of_blob<ulid, 16>(data, size);
     }
 
@@ -173,7 +173,8 @@ constexpr expected<ulid, parse_error> ulid::parse_lenient(std::string_view text)
     return detail::id_of<ulid>(detail::ulid_text::decode_lenient(text));
 }
 
-constexpr ulid ulid::from_bytes(std::span<const std::byte, 16> bytes) noexcept {
+constexpr ulid ulid::from_bytes(
+    std::span<const std::byte, 16> bytes) noexcept {  // For any other length, call from_blob.
     return ulid(detail::bits128::from_bytes(bytes));
 }
 

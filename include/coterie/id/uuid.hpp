@@ -82,12 +82,12 @@ public:
 
     /// Makes an id of bytes of unchecked length, such as a vector, a string or a database blob.
     /// Errors: wrong_length.
-    template <detail::blob<16> Blob>
-    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const Blob& blob) noexcept {
-        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    template <detail::blob Blob>
+    [[nodiscard]] static expected<uuid, parse_error> from_blob(const Blob& blob) noexcept {
+        return from_blob(std::data(blob), static_cast<std::size_t>(std::size(blob)));
     }
-    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const void* data,
-                                                                std::size_t size) noexcept {
+    [[nodiscard]] static expected<uuid, parse_error> from_blob(const void* data,
+                                                               std::size_t size) noexcept {
         return detail::id_of_blob<uuid, 16>(data, size);
     }
 
@@ -247,7 +247,8 @@ constexpr expected<uuid, parse_error> uuid::parse_lenient(std::string_view text)
     return detail::id_of<uuid>(detail::uuid_text::decode_lenient(text));
 }
 
-constexpr uuid uuid::from_bytes(std::span<const std::byte, 16> bytes) noexcept {
+constexpr uuid uuid::from_bytes(
+    std::span<const std::byte, 16> bytes) noexcept {  // For any other length, call from_blob.
     return uuid(detail::bits128::from_bytes(bytes));
 }
 

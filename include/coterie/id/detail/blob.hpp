@@ -12,13 +12,12 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
-/// Contiguous bytes or characters, unless their type says that they are exactly `Size` std::bytes.
-template <class T, std::size_t Size>
-concept blob =
-    !std::convertible_to<const T&, std::span<const std::byte, Size>> && requires(const T& bytes) {
-        requires sizeof(*bytes.data()) == 1;
-        { bytes.size() } -> std::convertible_to<std::size_t>;
-    };
+/// Contiguous bytes or characters.
+template <class T>
+concept blob = requires(const T& bytes) {
+    requires sizeof(*std::data(bytes)) == 1;
+    { std::size(bytes) } -> std::convertible_to<std::size_t>;
+};
 
 template <class Id, std::size_t Size>
 expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {

@@ -5,10 +5,10 @@
 //
 // IWYU pragma: always_keep
 
-#include <concepts>
 #include <iosfwd>
 #include <string>
 
+#include <coterie/core/detail/last_resort.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
@@ -16,8 +16,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 namespace detail {
 
-/// The text of an id, of an error, or of a result. Because it takes a conversion, every other operator<< for these
-/// types takes precedence and is not ambiguous: a program's own, and that of adapt/print.hpp.
+/// The text of an id, of an error, or of a result. It needs a conversion, so adapt/print.hpp takes precedence.
 struct streamed_text {
     template <text_form T>
     // NOLINTNEXTLINE(google-explicit-constructor)
@@ -43,29 +42,28 @@ constexpr bool is_in_id_word(int c) noexcept {
 }  // namespace detail
 
 /// Writes an id, an error, or a result with one of them.
-template <class Traits>
-std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
-                                             const detail::streamed_text& x) {
-    return out << x.text.c_str();
+template <class Stream = std::ostream>
+Stream& operator<<(coterie::detail::last_resort<Stream> out, const detail::streamed_text& x) {
+    return out.value << x.text.c_str();
 }
 
 /// Skips white space and reads an id, which ends before any character other than a letter, a digit or a hyphen.
 /// If `parse` refuses the word, it sets failbit and leaves the id unchanged.
-template <std::same_as<char> Char, class Traits, class Id>
+template <class Id, class Stream = std::istream>
     requires detail::is_id<Id>
-std::basic_istream<Char, Traits>& operator>>(std::basic_istream<Char, Traits>& in, Id& x) {
-    using stream = std::basic_istream<Char, Traits>;
-    const typename stream::sentry is_ready(in);
+Stream& operator>>(coterie::detail::last_resort<Stream> stream, Id& x) {
+    Stream& in = stream.value;
+    const typename Stream::sentry is_ready(in);
     if (!is_ready) return in;
 
     std::string word;
     while (word.size() <= Id::max_text_size && detail::is_in_id_word(in.peek())) {
-        word.push_back(Traits::to_char_type(in.get()));
+        word.push_back(static_cast<char>(in.get()));
     }
     if (const auto parsed = Id::parse(word)) {
         x = *parsed;
     } else {
-        in.setstate(stream::failbit);
+        in.setstate(Stream::failbit);
     }
     return in;
 }
