@@ -15,6 +15,8 @@
 
 #include <chrono>
 #include <concepts>
+#include <cstdint>
+#include <ratio>
 #include <type_traits>
 #include <utility>
 
@@ -38,6 +40,36 @@ using sys_milliseconds = std::chrono::sys_time<std::chrono::milliseconds>;
 
 /// Time that only goes forward: nanoseconds since an arbitrary start. Protocols use it.
 using steady_time = std::chrono::time_point<std::chrono::steady_clock, std::chrono::nanoseconds>;
+
+/// The type of `no_limit`.
+struct no_limit_t {
+    explicit no_limit_t() = default;
+
+    /// Converts to the longest duration, or to the last time, of any unit.
+    template <class Rep, class Period>
+    // NOLINTNEXTLINE(google-explicit-constructor): to initialize an option
+    constexpr operator std::chrono::duration<Rep, Period>() const noexcept {
+        return std::chrono::duration<Rep, Period>::max();
+    }
+    template <class Clock, class Duration>
+    // NOLINTNEXTLINE(google-explicit-constructor)
+    constexpr operator std::chrono::time_point<Clock, Duration>() const noexcept {
+        return std::chrono::time_point<Clock, Duration>::max();
+    }
+
+    /// Returns whether a duration or a time is the largest of its type.
+    template <class Time>
+        requires requires { typename Time::period; }
+    friend constexpr bool operator==(const Time& t, no_limit_t) noexcept {
+        return t == Time::max();
+    }
+};
+
+/// Means "no limit", "never" or "for ever" in an option or a timeout: `{.max_wait = coterie::no_limit}`.
+///
+/// Do not write `seconds::max()` in an option. It overflows to -1 s as nanoseconds, so `find_bad()` refuses -1 of each
+/// unit that is coarser than the option's. A few options must be finite, and their `find_bad()` says why.
+inline constexpr no_limit_t no_limit{};
 
 /// A parameter that takes a duration of any integral unit.
 ///
@@ -63,6 +95,10 @@ public:
             value_ = d;
         }
     }
+    /// Makes the longest duration.
+    // NOLINTNEXTLINE(google-explicit-constructor)
+    constexpr saturated_nanoseconds(no_limit_t) noexcept
+        : value_(std::chrono::nanoseconds::max()) {}
     // NOLINTNEXTLINE(google-explicit-constructor)
     constexpr operator std::chrono::nanoseconds() const noexcept { return value_; }
 
@@ -283,4 +319,50 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 
 #endif
 
+namespace detail {
+
+/// Returns whether the maximum of one of `Units` wraps to `d`. Standard libraries differ in the widths of the units.
+template <class... Units, class Rep, class Period>
+constexpr bool is_wrapped_maximum_of(std::chrono::duration<Rep, Period> d) noexcept {
+    return ((static_cast<std::uint64_t>(Units::max().count()) *
+                 std::uint64_t{std::ratio_divide<typename Units::period, Period>::num} ==
+             static_cast<std::uint64_t>(d.count())) ||
+            ...);
+}
+
+/// Returns whether `d` is the negative value that a duration such as seconds::max() has overflowed to.
+template <class Rep, class Period>
+constexpr bool is_overflowed(std::chrono::duration<Rep, Period> d) noexcept {
+    namespace c = std::chrono;
+    if (d.count() >= 0) [[likely]]
+        return false;
+    return is_wrapped_maximum_of<c::microseconds, c::milliseconds, c::seconds, c::minutes, c::hours,
+                                 c::days, c::weeks, c::months, c::years>(d);
+}
+
+/// Returns `a + b`, or the longest duration. Requires: b >= 0.
+constexpr std::chrono::nanoseconds saturating_sum(std::chrono::nanoseconds a,
+                                                  std::chrono::nanoseconds b) noexcept {
+    return a > std::chrono::nanoseconds::max() - b ? std::chrono::nanoseconds::max() : a + b;
+}
+
+/// Returns `d * n`, or the longest duration. Requires: d >= 0, n >= 0.
+constexpr std::chrono::nanoseconds saturating_product(std::chrono::nanoseconds d,
+                                                      std::int64_t n) noexcept {
+    constexpr auto most = std::chrono::nanoseconds::max();
+    return n > 1 && d > most / n ? most : d * n;
+}
+
+}  // namespace detail
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI
+
+// In find_bad(), returns a message if a duration option holds an overflowed maximum.
+#define COTERIE_DETAIL_REFUSE_OVERFLOW(field)    \
+    if (::coterie::detail::is_overflowed(field)) \
+    return #field ": expected coterie::no_limit, not the negative value that max() overflows to"
+
+// Does the same for an option that must be finite, and also refuses no_limit.
+#define COTERIE_DETAIL_REFUSE_NO_LIMIT(field, reason)                              \
+    if ((field) == ::coterie::no_limit || ::coterie::detail::is_overflowed(field)) \
+    return #field ": expected a finite time, not coterie::no_limit or max(), since " reason
