@@ -22,6 +22,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
 #include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
 
@@ -107,11 +108,15 @@ TEST_CASE("options of a host on sockets") {
     SET_ALONE(good, max_connections) = test::no_size_limit;
     SET_ALONE(good, accepts) = {.per_second = 1e9};
     SET_ALONE(good, accepts) = {.burst = 5};
+    SET_ALONE(good, connect_timeout) = no_limit;
+    SET_ALONE(good, message_timeout) = no_limit;
+    SET_ALONE(good, silence) = no_limit;
     SET_ALONE(good, connect_timeout) = minutes(1);
     SET_ALONE(good, message_timeout) = minutes(1);
     SET_ALONE(good, silence) = minutes(1);
     SET_ALONE(good, reconnect) = {.base = milliseconds(10)};
     SET_ALONE(good, reconnect) = {.cap = milliseconds(50)};
+    SET_ALONE(good, reconnect) = {.cap = no_limit};
     SET_ALONE(good, reconnect) = {.multiplier = 1};
     SET_ALONE(good, disk_threads) = 4;
     SET_ALONE(good, max_calls) = 1;

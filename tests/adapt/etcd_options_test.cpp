@@ -48,6 +48,7 @@ TEST_CASE("options of the etcd protocol") {
     SET_ALONE(good, patience) = minutes(1);
     SET_ALONE(good, poll_time) = seconds(1);
     SET_ALONE(good, poll_time) = minutes(1);
+    SET_ALONE(good, poll_time) = no_limit;
     SET_ALONE(good, look_time) = milliseconds(100);
     SET_ALONE(good, look_time) = test::no_time_limit;
     SET_ALONE(good, idle_time) = seconds(0);

@@ -22,6 +22,7 @@ TEST_CASE("options of hybrid clocks") {
     test::option_rows<options> good, bad;
     SET_ALONE(good, max_offset) = milliseconds(0);
     SET_ALONE(good, max_offset) = hours(1);
+    SET_ALONE(good, max_offset) = no_limit;
     SET_ALONE(good, mark_ahead) = milliseconds(0);
     SET_ALONE(good, mark_ahead) = hours(1);
     test::check_good(good, [](const options& o) {
@@ -30,7 +31,7 @@ TEST_CASE("options of hybrid clocks") {
         causality::hybrid_logical_clock<manual_clock> ahead(o,
                                                             manual_clock(wall_time(hours(1002))));
         const auto first = clock.now().value();
-        CHECK_FALSE(clock.receive(ahead.now().value()).has_value());
+        CHECK(clock.receive(ahead.now().value()).has_value() == (o.max_offset == no_limit));
         wall.step_back(hours(2));
         CHECK(clock.now().value() > first);
     });
@@ -48,6 +49,7 @@ TEST_CASE("options of a bounded clock") {
     test::option_rows<options> good, bad;
     SET_ALONE(good, cache_for) = seconds(0);
     SET_ALONE(good, cache_for) = minutes(1);
+    SET_ALONE(good, cache_for) = no_limit;
     test::check_good(good, [](const options& o) {
         manual_clock wall(wall_time(hours(1000)));
         manual_steady_clock steady;
@@ -58,9 +60,11 @@ TEST_CASE("options of a bounded clock") {
             clock(o, wall, error, steady);
         CHECK(clock.now().status == clock_status::synchronised);
         error.set({.status = clock_status::not_synchronised});
-        wall.advance(o.cache_for);
-        steady.advance(o.cache_for);
-        CHECK(clock.now().status == clock_status::not_synchronised);
+        const bool is_kept = o.cache_for == no_limit;
+        wall.advance(is_kept ? hours(1000) : o.cache_for);
+        steady.advance(is_kept ? hours(1000) : o.cache_for);
+        CHECK(clock.now().status ==
+              (is_kept ? clock_status::synchronised : clock_status::not_synchronised));
     });
 
     SET_ALONE(bad, cache_for) = nanoseconds(-1);

@@ -98,13 +98,13 @@ TEST_CASE("options of a lease") {
     SET_ALONE(good, max_drift_ppm) = 0;
     SET_ALONE(good, max_drift_ppm) = 99'999;
     test::check_good(good, [](const lease_options& o) { fail_over({}, {.lease = o}); });
+    fail_over({.limits = {.max_ttl = seconds(10)}}, {.lease = {.ttl = no_limit}});
 
     SET_ALONE(bad, stop_time) = nanoseconds(-1);
     SET_ALONE(bad, stop_time) = test::no_time_limit;
     SET_ALONE(bad, max_drift_ppm) = 100'000;
     test::check_aborts(bad, [](const lease_options& o) { (void)lease(o); });
     SET_ALONE(bad, ttl) = seconds(0);
-    SET_ALONE(bad, ttl) = test::no_time_limit;
     SET_ALONE(bad, stop_time) = seconds(4);
     test::check_aborts(
         bad, [](const lease_options& o) { (void)client({.servers = {"s0"}, .lease = o}, rng(1)); });
@@ -176,6 +176,7 @@ TEST_CASE("options of worker ids") {
     SET_ALONE(good, value) = "me";
     SET_ALONE(good, max_clock_error) = seconds(0);
     SET_ALONE(good, max_clock_error) = hours(1);
+    SET_ALONE(good, max_clock_error) = no_limit;
     SET_ALONE(good, ahead) = seconds(1);
     SET_ALONE(good, ahead) = minutes(1);
     SET_ALONE(good, wait) = minutes(10);
@@ -196,7 +197,6 @@ TEST_CASE("options of worker ids") {
 
     SET_ALONE(bad, count) = 0;
     SET_ALONE(bad, max_clock_error) = nanoseconds(-1);
-    SET_ALONE(bad, max_clock_error) = test::no_time_limit;
     SET_ALONE(bad, ahead) = seconds(0);
     SET_ALONE(bad, ahead) = test::no_time_limit;
     test::check_bad(bad, [](const worker_options& o, const std::string&) {
@@ -205,4 +205,20 @@ TEST_CASE("options of worker ids") {
         CHECK(b.wait_for("a", claim_worker(b, "a", o), client_event::failed).error ==
               store_errc::invalid);
     });
+}
+
+TEST_CASE("a lease that the server never ends keeps its lock through a partition") {
+    const auto check = [](const server_options& of_server, const lease_options& of_lease) {
+        test::world_bench b(1, test::seed(), of_server);
+        b.add("a", {.lease = of_lease});
+        b.add("b");
+        b.wait_for("a", b.lock("a", "l"), client_event::acquired);
+        b.cut_off("a", true);
+        b.run_for(minutes(1));
+        b.wait_for("b", b.lock("b", "l", {.wait = seconds(0)}), client_event::timed_out);
+        CHECK(decode<keyspace>(encode(b.keys("s0"))).has_value());
+    };
+    check({.limits = {.max_ttl = no_limit}}, {.ttl = no_limit});
+    check({.limits = {.min_ttl = no_limit, .max_ttl = no_limit}}, {});
+    check({.lease_check = no_limit}, {});
 }

@@ -159,12 +159,13 @@ TEST_CASE("options of a filtered clock") {
     SET_ALONE(good, max_step) = milliseconds(1);
     SET_ALONE(good, max_step) = test::no_time_limit;
     SET_ALONE(good, patience) = seconds(0);
+    SET_ALONE(good, patience) = no_limit;
     const auto follows_in_the_end = [](const filtered_clock_options& o) {
         filtered_machine m(o);
         m.set_error(hours(1));
         CHECK(m.filtered_error() == (o.max_step >= hours(1) ? hours(1) : hours(0)));
-        m.pass(o.patience);
-        CHECK(m.filtered_error() == hours(1));
+        m.pass(o.patience == no_limit ? decade : o.patience);
+        CHECK(m.filtered_error() == (o.patience == no_limit ? hours(0) : hours(1)));
     };
     test::check_good(good, follows_in_the_end);
     SET_ALONE(bad, max_step) = seconds(0);

@@ -106,12 +106,14 @@ TEST_CASE("each member of a clock policy works alone, in each generator") {
     check({.regression = id::on_regression::wait}, "yrryy");
     check({.regression = id::on_regression::fail}, "rrryr");
     check({.tolerance = seconds(2)}, "yrryy");
-    check({.tolerance = std::chrono::nanoseconds::max()}, "yyyyy");
+    check({.tolerance = no_limit}, "yyyyy");
     check({.tolerance = seconds(-1)}, "rrryr");
     check({.exhaustion = id::on_exhaustion::fail}, "yyrxy");
     check({.exhaustion = id::on_exhaustion::borrow}, "yyryy");
     check({.max_borrow = seconds(1)}, "yyryy");
     check({.max_borrow = seconds(-1)}, "yyryy");
+    check({.exhaustion = id::on_exhaustion::borrow, .max_borrow = no_limit}, "yyyyy");
+    check({.regression = id::on_regression::wait, .max_wait = no_limit}, "yyyyy");
     check({.max_wait = {}}, "yyrxy");
     check({.max_wait = seconds(-1)}, "yyrxy");
 }
@@ -164,4 +166,14 @@ TEST_CASE("a generator refuses a bad option by its name, before the first id") {
     CHECK(of_uuids({.increment = unknown<id::tail_increment>()}).starts_with("increment: "));
     CHECK(of_uuids({.method = unknown<id::uuid_v7_method>()}).starts_with("method: "));
     CHECK(of_snowflakes({.start = unknown<id::sequence_start>()}).starts_with("start: "));
+}
+
+TEST_CASE("only a lease without an end leaves a margin without a limit") {
+    manual_clock clock(test::some_day);
+    id::renewable_lease lease({.expires = clock.now() + std::chrono::hours(24)});
+    memory_mark mark;
+    snowflakes ids(lease, {.lease_margin = no_limit}, clock, mark, moving_sleeper(clock));
+    CHECK(ids.next().error().code == id_errc::lease_expired);
+    lease.renew(no_limit);
+    CHECK(ids.next().has_value());
 }

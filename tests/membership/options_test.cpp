@@ -113,15 +113,20 @@ TEST_CASE("options of a phi accrual detector") {
     SET_ALONE(good, window) = 65'536;
     SET_ALONE(good, min_deviation) = nanoseconds(1);
     SET_ALONE(good, min_deviation) = minutes(1);
+    SET_ALONE(good, min_deviation) = no_limit;
     SET_ALONE(good, acceptable_pause) = seconds(0);
     SET_ALONE(good, acceptable_pause) = minutes(1);
+    SET_ALONE(good, acceptable_pause) = no_limit;
     SET_ALONE(good, first_interval) = seconds(0);
     SET_ALONE(good, first_interval) = minutes(1);
+    SET_ALONE(good, first_interval) = no_limit;
     test::check_good(good, [](const phi_accrual_options& o) {
         phi_accrual detector(o);
         for (int i = 0; i < 10; ++i) detector.heartbeat(steady_time(seconds(i)));
         CHECK_FALSE(detector.is_suspected(steady_time(seconds(9))));
-        CHECK(detector.is_suspected(steady_time(hours(1))));
+        const bool is_patient = o.min_deviation == no_limit || o.acceptable_pause == no_limit ||
+                                o.first_interval == no_limit;
+        CHECK(detector.is_suspected(steady_time(hours(1))) != is_patient);
         detector.heartbeat(steady_time(hours(1)));
         CHECK_FALSE(detector.is_suspected(steady_time(hours(1))));
     });
@@ -140,11 +145,16 @@ TEST_CASE("options of a pause detector") {
     test::option_rows<pause_detector_options> good, bad;
     SET_ALONE(good, tick_interval) = milliseconds(1);
     SET_ALONE(good, tick_interval) = minutes(1);
+    SET_ALONE(good, tick_interval) = no_limit;
     SET_ALONE(good, missed_ticks) = 1;
     SET_ALONE(good, missed_ticks) = 1'000;
     test::check_good(good, [](const pause_detector_options& o) {
         pause_detector pauses(o);
         CHECK_FALSE(pauses.tick(steady_time()));
+        if (o.tick_interval == no_limit) {
+            CHECK_FALSE(pauses.tick(steady_time(hours(1))));
+            return;
+        }
         CHECK_FALSE(pauses.tick(pauses.next_tick()));
         CHECK(pauses.tick(steady_time(hours(1))));
     });
@@ -180,6 +190,7 @@ TEST_CASE("limits of the wait for a stable view") {
     test::option_rows<stability_limits> good;
     SET_ALONE(good, quiet_for) = seconds(0);
     SET_ALONE(good, quiet_for) = seconds(7);
+    SET_ALONE(good, quiet_for) = no_limit;
     SET_ALONE(good, unstable_for) = seconds(0);
     SET_ALONE(good, unstable_for) = test::no_time_limit;
     test::check_good(good, [](const stability_limits& o) {

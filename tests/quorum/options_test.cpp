@@ -4,6 +4,7 @@
 #include <limits>
 #include <string>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/quorum/expression.hpp>
 #include <coterie/quorum/optimize.hpp>
 #include <coterie/quorum/quorum_system.hpp>
@@ -26,6 +27,7 @@ TEST_CASE("limits of a strategy") {
     SET_ALONE(good, load) = 1;
     SET_ALONE(good, network_load) = 3;
     SET_ALONE(good, latency) = quorum::mean_time(10);
+    SET_ALONE(good, latency) = no_limit;
     SET_ALONE(good, resilience) = 1;
     test::check_good(good, [&](const quorum::limits& o) { CHECK(best(o).has_value()); });
     CHECK(best({.load = 0.01}).error().code == quorum::optimize_errc::infeasible);
@@ -39,4 +41,13 @@ TEST_CASE("limits of a strategy") {
     test::check_bad(bad, [&](const quorum::limits& o, const std::string&) {
         CHECK(best(o).error().code == quorum::optimize_errc::invalid_limit);
     });
+}
+
+TEST_CASE("the fastest strategy avoids a node that never responds") {
+    const auto system = quorum::quorum_system::from_writes(
+        quorum::majority(quorum::numbered_nodes("n", 3)).value());
+    const quorum::workload work{.nodes = {{}, {}, {.latency = no_limit}}};
+    const auto best =
+        quorum::optimize(system, quorum::objective::latency, work, {.latency = no_limit});
+    CHECK(best.value().cost.latency.count() == 0);
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/quorum/consistency_level.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
@@ -45,6 +46,11 @@ void outage(const replicated_map_options& o) {
     CHECK(s.at(away, "k").value() != nullptr);
     s.isolate(writer);
     const auto alone = s.begin_write(writer, "k", "w");
+    if (o.requests.timeout == no_limit) {
+        s.run(minutes(2));
+        CHECK_FALSE(s.answer_to(alone).has_value());
+        return;
+    }
     s.run(o.requests.timeout);
     CHECK(s.answer_to(alone).value_or(test::small_texts::answer()).result == outcome::timeout);
 }
@@ -57,6 +63,7 @@ TEST_CASE("options of a coordinator") {
     test::option_rows<coordinator_options> good, bad;
     SET_ALONE(good, timeout) = milliseconds(10);
     SET_ALONE(good, timeout) = minutes(1);
+    SET_ALONE(good, timeout) = no_limit;
     SET_ALONE(good, speculate_at) = 0;
     SET_ALONE(good, speculate_at) = 999;
     SET_ALONE(good, hint_after) = seconds(0);
@@ -240,6 +247,7 @@ TEST_CASE("options of log shipping") {
     SET_ALONE(good, heartbeat_interval) = seconds(1);
     SET_ALONE(good, answer_timeout) = milliseconds(100);
     SET_ALONE(good, answer_timeout) = test::no_time_limit;
+    good.add("heartbeat_interval") = {.heartbeat_interval = no_limit, .answer_timeout = no_limit};
     SET_ALONE(good, max_command_bytes) = 1;
     SET_ALONE(good, max_command_bytes) = test::no_size_limit;
     SET_ALONE(good, max_message_bytes) = 1;

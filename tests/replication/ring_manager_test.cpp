@@ -246,6 +246,7 @@ TEST_CASE("options of a ring manager") {
     test::option_rows<ring_manager_options> bad;
     SET_ALONE(good, interval) = milliseconds(20);
     SET_ALONE(good, interval) = seconds(10);
+    SET_ALONE(good, interval) = no_limit;
     SET_ALONE(good, is_new_cluster) = true;
     SET_ALONE(good, is_restored) = true;
     SET_ALONE(good, is_ring_fixed) = true;
@@ -258,7 +259,6 @@ TEST_CASE("options of a ring manager") {
     });
 
     SET_ALONE(bad, interval) = seconds(0);
-    SET_ALONE(bad, interval) = test::no_time_limit;
     test::check_aborts(bad, [](const ring_manager_options& options) {
         const ring_manager manager("a", ring_of_letters("a"), options);
     });

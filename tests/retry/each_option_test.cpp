@@ -138,6 +138,7 @@ TEST_CASE("each option of a retry policy") {
     check.works({.max_attempts = 3});
     check.works({.is_idempotent = true});
     check.works({.min_attempt_time = seconds(1)});
+    check.works({.min_attempt_time = no_limit});
     check.works({.max_retry_after_excess = zero});
     check.works({.retry_after_resets = true});
     check.works({.retry_after_spread = 0});
@@ -151,6 +152,7 @@ TEST_CASE("each option of each backoff") {
     exponential.works({.backoff = {.base = seconds(60)}});
     exponential.works({.backoff = {.base = nanoseconds::max()}});
     exponential.works({.backoff = {.cap = nanoseconds(1)}});
+    exponential.works({.backoff = {.cap = no_limit}});
     exponential.works({.backoff = {.multiplier = 1}});
     exponential.works({.backoff = {.jitter = retry::proportional_jitter(1)}});
     exponential.refuses("base", {.backoff = {.base = zero}});
@@ -163,6 +165,8 @@ TEST_CASE("each option of each backoff") {
     const auto decorrelated = policy_check<retry::decorrelated_jitter>();
     decorrelated.works({.backoff = {.base = seconds(60)}});
     decorrelated.works({.backoff = {.cap = milliseconds(50)}});
+    decorrelated.works({.backoff = {.base = no_limit}});
+    decorrelated.works({.backoff = {.cap = no_limit}});
     decorrelated.works({.backoff = {.clamp = retry::clamp_order::after_draw}});
     decorrelated.refuses("base", {.backoff = {.base = negative}});
     decorrelated.refuses("cap", {.backoff = {.cap = negative}});
@@ -171,12 +175,16 @@ TEST_CASE("each option of each backoff") {
     linear.works({.backoff = {.base = seconds(60)}});
     linear.works({.backoff = {.step = seconds(60)}});
     linear.works({.backoff = {.cap = zero}});
+    linear.works({.backoff = {.base = no_limit}});
+    linear.works({.backoff = {.step = no_limit}});
+    linear.works({.backoff = {.cap = no_limit}});
     linear.refuses("base", {.backoff = {.base = negative}});
     linear.refuses("step", {.backoff = {.step = negative}});
     linear.refuses("cap", {.backoff = {.cap = negative}});
 
     const auto constant = policy_check<retry::constant_backoff<>>();
     constant.works({.backoff = {.delay = seconds(1)}});
+    constant.works({.backoff = {.delay = no_limit}});
     constant.refuses("delay", {.backoff = {.delay = negative}});
 }
 
@@ -216,6 +224,7 @@ TEST_CASE("each option of each budget") {
 
     const auto ratio = budget_check<retry::ratio_budget>();
     ratio.works({.ttl = hours(1)});
+    ratio.works({.ttl = no_limit, .ratio = 1, .min_per_second = 0});
     ratio.works({.ratio = 0});
     ratio.works({.min_per_second = 1});
     ratio.refuses("ttl", {.ttl = zero});
@@ -255,6 +264,8 @@ TEST_CASE("each option of a breaker and of its windows") {
     counted.works({.open_for = hours(1)});
     counted.works({.half_open_calls = 32});
     counted.works({.probe_lease = seconds(1)});
+    counted.works({.probe_lease = no_limit});
+    counted.works({.slow_after = no_limit});
     counted.refuses("window", {.window = {0}});
     counted.refuses("window", {.window = {4'000'000'000}});
     counted.refuses("failure_rate", {.failure_rate = 50});
@@ -267,6 +278,7 @@ TEST_CASE("each option of a breaker and of its windows") {
 
     const auto timed = breaker_check<retry::time_window>();
     timed.works({.window = {seconds(1)}});
+    timed.works({.window = {no_limit}});
     timed.refuses("window", {.window = {zero}});
     CHECK(std::string_view(retry::time_window{zero}.find_bad()).starts_with("length: "));
 }
@@ -367,6 +379,7 @@ TEST_CASE("each option of hedging") {
         }};
     check.works({});
     check.works({.delay = seconds(1)});
+    check.works({.delay = no_limit});
     check.works({.max_attempts = 5});
     check.works({.retry_after_spread = 1});
     check.refuses("delay", {.delay = negative});
@@ -394,7 +407,28 @@ TEST_CASE("each option of the tables that recognise repetitions") {
     calls.works({.remember_for = seconds(1)});
     calls.works({.lease = hours(48)});
     calls.works({.capacity = 1});
-    calls.refuses("remember_for", {.remember_for = nanoseconds::max()});
+    calls.works({.remember_for = no_limit});
+    calls.refuses("remember_for", {.remember_for = zero});
     calls.refuses("lease", {.lease = zero});
     calls.refuses("capacity", {.capacity = 0});
+}
+
+TEST_CASE("what has no limit outlasts a century") {
+    const steady_time first = GENERATE(steady_time(hours(-5)), steady_time(hours(5)));
+    const steady_time last = first + hours(100 * 365 * 24);
+
+    retry::dedup_window<int> seen({.remember_for = no_limit});
+    CHECK(seen.insert(1, first));
+    CHECK_FALSE(seen.insert(1, first));
+    CHECK_FALSE(seen.insert(1, last));
+
+    retry::idempotency_table<int, int> calls({.remember_for = no_limit, .lease = no_limit});
+    REQUIRE(calls.complete(1, calls.begin(1, 7, first).token, 42, first).has_value());
+    CHECK(calls.begin(2, 7, first).verdict == retry::claim_verdict::run);
+    CHECK(calls.begin(1, 7, last).verdict == retry::claim_verdict::replay);
+    CHECK(calls.begin(2, 7, last).verdict == retry::claim_verdict::wait);
+
+    retry::circuit_breaker<retry::count_window> breaker({.window = {1}, .open_for = no_limit});
+    breaker.on_failure(breaker.try_acquire(first).value(), first);
+    CHECK(breaker.state(last) == retry::breaker_state::open);
 }

@@ -14,6 +14,7 @@
 #include <coterie/sim/explore.hpp>
 #include <coterie/sim/fault.hpp>
 #include <coterie/sim/host.hpp>
+#include <coterie/sim/latency.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/node.hpp>
@@ -132,21 +133,27 @@ TEST_CASE("options of a random fault script") {
     SET_ALONE(good, duration) = seconds(0);
     SET_ALONE(good, duration) = minutes(2);
     SET_ALONE(good, calm) = seconds(0);
+    SET_ALONE(good, calm) = no_limit;
     SET_ALONE(good, between) = milliseconds(10);
     SET_ALONE(good, between) = hours(1);
+    SET_ALONE(good, between) = no_limit;
     SET_ALONE(good, lasting) = seconds(0);
     SET_ALONE(good, lasting) = hours(1);
+    SET_ALONE(good, lasting) = no_limit;
     SET_ALONE(good, weights.drift) = 100;
     SET_ALONE(good, loss) = sim::percent(0);
     SET_ALONE(good, loss) = sim::percent(100);
     SET_ALONE(good, duplicate) = sim::percent(100);
     SET_ALONE(good, corrupt) = sim::percent(100);
     SET_ALONE(good, delay) = seconds(0);
+    SET_ALONE(good, delay) = no_limit;
     SET_ALONE(good, step) = seconds(0);
     SET_ALONE(good, step) = hours(1);
+    SET_ALONE(good, step) = no_limit;
     SET_ALONE(good, drift) = sim::ppm(0);
     SET_ALONE(good, drift) = sim::ppm(499'999);
     SET_ALONE(good, sync) = seconds(0);
+    SET_ALONE(good, sync) = no_limit;
     SET_ALONE(good, disk_failing) = sim::percent(100);
     SET_ALONE(good, minority_down) = false;
     const auto run = [](const sim::nemesis_profile& o) {
@@ -171,11 +178,15 @@ TEST_CASE("options of random clock faults") {
     SET_ALONE(good, duration) = seconds(0);
     SET_ALONE(good, duration) = hours(1);
     SET_ALONE(good, between) = seconds(0);
+    SET_ALONE(good, between) = no_limit;
     SET_ALONE(good, lasting) = seconds(0);
     SET_ALONE(good, lasting) = hours(100);
+    SET_ALONE(good, lasting) = no_limit;
     SET_ALONE(good, min_offset) = std::chrono::nanoseconds(1);
     SET_ALONE(good, max_offset) = seconds(1);
     SET_ALONE(good, max_offset) = hours(100 * 365 * 24);
+    SET_ALONE(good, max_offset) = no_limit;
+    good.add("min_offset") = {.min_offset = no_limit, .max_offset = no_limit};
     SET_ALONE(good, at_restart) = sim::percent(100);
     SET_ALONE(good, max_wrong) = 0;
     SET_ALONE(good, max_wrong) = test::no_size_limit;
@@ -193,12 +204,9 @@ TEST_CASE("options of random clock faults") {
 
     SET_ALONE(bad, duration) = test::no_time_limit;
     SET_ALONE(bad, between) = seconds(-1);
-    SET_ALONE(bad, between) = test::no_time_limit;
     SET_ALONE(bad, lasting) = seconds(-1);
-    SET_ALONE(bad, lasting) = test::no_time_limit;
     SET_ALONE(bad, min_offset) = seconds(0);
     SET_ALONE(bad, max_offset) = milliseconds(1);
-    SET_ALONE(bad, max_offset) = test::no_time_limit;
     test::check_aborts(bad, run);
 }
 
@@ -234,4 +242,37 @@ TEST_CASE("options of a sweep") {
         const auto found = sim::explore(failing_seed(), {.first = 1, .count = 4}, o);
         CHECK(found.failure.value_or(sim::found_failure()).setup.seed == 2);
     });
+}
+
+TEST_CASE("a clock correction with no limit leaves a wrong clock wrong") {
+    const auto check = [](const sim::ntp_discipline& o) {
+        sim::world w(1);
+        add_three(w);
+        w.discipline_clock(0, o);
+        w.step_clock(0, minutes(1));
+        w.run_for(hours(2));
+        const wall_time shown = w.at(0).wall_now();
+        CHECK((shown < w.wall_now() - seconds(1) || shown > w.wall_now() + seconds(1)));
+    };
+    check({.interval = no_limit});
+    check({.precision = no_limit});
+    check({.step_above = no_limit});
+}
+
+TEST_CASE("a message with a delay of no limit never arrives") {
+    const sim::latency never =
+        sim::latency::exponential(seconds(1), no_limit).with_tail(1, no_limit);
+    sim::world w(1);
+    sim::host_network net(w);
+    std::vector<hosted<test::mailbox>*> boxes;
+    for (const char* name : {"a", "b"})
+        net.add(name, [&](host& h) { boxes.push_back(h.add("mail", test::mailbox()).value()); });
+    w.run_for(seconds(1));
+    w.links().set_profile(0, 1, {.delay = never, .loss = 0.5});
+    boxes.at(0)->call([](test::mailbox&, steady_time, test::mailbox::output& out) {
+        for (int i = 0; i < 10; ++i)
+            out.messages.push_back({.to = "b", .message = "late", .via = channel::stream});
+    });
+    w.run_for(hours(1));
+    CHECK(boxes.at(1)->protocol().texts.empty());
 }

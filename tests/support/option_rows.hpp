@@ -18,6 +18,8 @@
 #include <string>
 #include <utility>
 
+#include <coterie/core/clock.hpp>
+
 #include "core/child.hpp"
 #include "support/catch.hpp"
 
@@ -28,7 +30,7 @@ namespace coterie::test {
 
 /// What users write for "no limit".
 inline constexpr std::size_t no_size_limit = ~std::size_t{0};
-inline constexpr std::chrono::nanoseconds no_time_limit = std::chrono::nanoseconds::max();
+inline constexpr std::chrono::nanoseconds no_time_limit = no_limit;
 
 /// Copies of `base`, each with the name of the field that differs.
 template <class Options>

@@ -183,7 +183,6 @@ struct bad_host_option {
 };
 
 inline bad_host_option find_bad_option(const asio_host_options& o) {
-    using std::chrono::nanoseconds;
     const auto is_name = [](const std::string& s) {
         return !s.empty() && s.size() <= max_session_name;
     };
@@ -218,16 +217,16 @@ inline bad_host_option find_bad_option(const asio_host_options& o) {
     if (o.max_connections == 0) return {"max_connections: expected at least 1"};
     if (o.disk_threads == 0) return {"disk_threads: expected at least 1"};
     if (o.max_calls == 0) return {"max_calls: expected at least 1"};
-    const auto is_time = [](nanoseconds t) {
-        return std::chrono::milliseconds(1) <= t && t <= std::chrono::hours(24 * 365);
-    };
-    if (!is_time(o.connect_timeout)) return {"connect_timeout: expected 1 ms to 365 days"};
-    if (!is_time(o.message_timeout)) return {"message_timeout: expected 1 ms to 365 days"};
-    if (!is_time(o.silence)) return {"silence: expected 1 ms to 365 days"};
+    constexpr std::chrono::milliseconds least(1);
+    if (o.connect_timeout < least) return {"connect_timeout: expected 1 ms to coterie::no_limit"};
+    if (o.message_timeout < least) return {"message_timeout: expected 1 ms to coterie::no_limit"};
+    if (o.silence < least) return {"silence: expected 1 ms to coterie::no_limit"};
     if (o.accepts.find_bad() != nullptr)
         return {"accepts: expected a rate and a burst above 0, within the limits of token_rate"};
     if (o.reconnect.find_bad() != nullptr)
-        return {"reconnect: expected 0 < base <= cap and a multiplier of at least 1"};
+        return {
+            "reconnect: expected 0 < base <= cap <= coterie::no_limit and a multiplier of at least "
+            "1"};
     if (const char* const bad = o.log.find_bad()) return {.text = bad, .within = "log."};
     // Else a peer could end this node by a message that its protocol writes down.
     constexpr std::size_t around = std::size_t{64} << 10;

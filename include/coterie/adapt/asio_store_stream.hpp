@@ -55,7 +55,9 @@ struct store_stream_times {
 
     /// Returns how often to look for what takes too long.
     [[nodiscard]] std::chrono::nanoseconds check_interval() const noexcept {
-        return std::min({connect_timeout, message_timeout, silence}) / 4;
+        // A check also finds certificates that are no longer trusted, so it must run without any timeout too.
+        constexpr std::chrono::nanoseconds most = std::chrono::minutes(1);
+        return std::min({connect_timeout, message_timeout, silence, most}) / 4;
     }
 
     /// Returns the name of the first invalid option and what was expected, or null.
@@ -122,7 +124,8 @@ public:
         socket_->connect(to, [this, is_probe] {
             is_connected_ = true;
             if (!is_probe) return say_hello();
-            const auto pause = times_.connect_timeout / 10;
+            constexpr std::chrono::nanoseconds longest = std::chrono::seconds(6);
+            const auto pause = std::min(times_.connect_timeout / 10, longest);
             pause_.expires_after(pause);
             pause_.async_wait([self = shared_from_this(), pause](detail::asio_error_code) {
                 if (self->at_ != stage::greeting) return;

@@ -132,8 +132,12 @@ inline json transaction_of(const coordination::transaction& t) {
             {"failure", std::move(failure)}};
 }
 
+/// etcd refuses a longer lease.
+inline constexpr std::chrono::seconds longest_etcd_lease(9'000'000'000);
+
 /// etcd counts a lease in seconds.
 inline std::string seconds_of(std::chrono::nanoseconds ttl) {
+    ttl = std::min<std::chrono::nanoseconds>(ttl, longest_etcd_lease);
     const auto whole = std::chrono::duration_cast<std::chrono::seconds>(ttl);
     return std::to_string(whole < ttl ? whole.count() + 1 : whole.count());
 }
@@ -142,7 +146,7 @@ inline std::string seconds_of(std::chrono::nanoseconds ttl) {
 
 /// A lease that has ended has no TTL in the answer.
 inline coordination::reply lease_reply(const json& in, std::uint64_t revision) {
-    constexpr std::uint64_t most = 9'000'000'000;  // etcd's own limit
+    constexpr std::uint64_t most = longest_etcd_lease.count();
     const std::uint64_t ttl = std::min(number_in(in, "TTL"), most);
     if (ttl == 0) return {.error = coordination::store_errc::no_lease, .revision = revision};
     return {.revision = revision,

@@ -42,7 +42,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of an sqlite_idempotency_table.
 struct sqlite_idempotency_options {
-    /// How long a response is kept, at most 20 years. Only the time while the file is open counts.
+    /// How long a response is kept, or `no_limit`. Only the time while the file is open counts.
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
     const char* vfs = nullptr;  ///< the name of SQLite's file layer; null: that of the system
 

@@ -23,7 +23,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
 /// How long a lease lasts, and how much time its holder needs to stop.
 struct lease_options {
-    /// After this time without a renewal the lease ends.
+    /// After this time without a renewal the lease ends. `no_limit` asks for the longest lease that the store grants.
     std::chrono::nanoseconds ttl = std::chrono::seconds(10);
     /// The time that the holder needs to stop. The holder is told this long before another one can have the lease. At
     /// most a third of `ttl`.
@@ -33,8 +33,7 @@ struct lease_options {
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (ttl <= std::chrono::nanoseconds(0) || ttl > std::chrono::hours(24))
-            return "ttl: expected more than 0 and at most a day";
+        if (ttl <= std::chrono::nanoseconds(0)) return "ttl: expected more than 0";
         if (stop_time < std::chrono::nanoseconds(0) || stop_time > ttl / 3)
             return "stop_time: expected 0 to a third of ttl";
         if (max_drift_ppm >= 100'000) return "max_drift_ppm: expected less than 100000";
@@ -47,7 +46,7 @@ class lease {
 public:
     /// Requires: a valid `stop_time` and `max_drift_ppm`. The ttl comes with each grant, so `options.ttl` is not used.
     explicit constexpr lease(const lease_options& options) noexcept : options_(options) {
-        options_.ttl = std::chrono::hours(24);
+        options_.ttl = no_limit;
         COTERIE_DETAIL_REQUIRE_VALID(options_);
     }
 

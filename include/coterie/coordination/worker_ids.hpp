@@ -51,12 +51,9 @@ struct worker_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        // Both times are added to the wall time.
-        constexpr std::chrono::hours most(24 * 365 * 100);
         if (count == 0) return "count: expected more than 0";
-        if (max_clock_error.count() < 0 || max_clock_error > most)
-            return "max_clock_error: expected 0 to 100 years";
-        if (ahead.count() <= 0 || ahead > most)
+        if (max_clock_error.count() < 0) return "max_clock_error: expected 0 or more";
+        if (ahead.count() <= 0 || ahead > detail::longest_worker_time)
             return "ahead: expected more than 0 and at most 100 years";
         return nullptr;
     }
@@ -68,7 +65,9 @@ namespace detail {
 class worker_task {
 public:
     worker_task(worker_options options, const wait_limit& limit, rng random)
-        : options_(std::move(options)), limit_(limit), random_(random) {}
+        : options_(std::move(options)), limit_(limit), random_(random) {
+        options_.max_clock_error = std::min(options_.max_clock_error, longest_worker_time);
+    }
 
     void advance(const task_context& c);
     void take(const session_result& r, const task_context& c);

@@ -27,7 +27,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 struct filtered_clock_options {
     /// The largest step that is followed at once. Keep it below the `max_offset` of a hybrid clock.
     std::chrono::nanoseconds max_step = std::chrono::milliseconds(200);
-    /// How long a larger step must last before it is followed. With the longest duration only `accept` follows it.
+    /// How long a larger step must last before it is followed. With `no_limit` only `accept` follows it.
     std::chrono::nanoseconds patience = std::chrono::minutes(1);
 
     /// Returns the name of the first invalid option and what was expected, or null.

@@ -31,8 +31,7 @@ struct stability_limits {
     /// recommends 7 s for 5 members, 10 s for 10, 20 s for 100, 30 s for 1000.
     std::chrono::nanoseconds quiet_for = std::chrono::seconds(20);
     /// How long changes may go on after the first one. The decision comes at most `quiet_for` later. Do not make it
-    /// longer than `quiet_for`: this side could still run when the other one has replaced it. nanoseconds::max() is no
-    /// limit.
+    /// longer than `quiet_for`: this side could still run when the other one has replaced it. It may be `no_limit`.
     std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
 
     /// Returns null: every value of these options is valid.

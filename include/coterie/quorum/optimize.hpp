@@ -28,6 +28,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/cheapest.hpp>
 #include <coterie/quorum/detail/elementary.hpp>
@@ -600,7 +601,9 @@ inline expected<plan, optimize_error> optimize(const quorum_system& system, obje
         return unexpected(optimize_error{optimize_errc::invalid_workload});
     if (within.find_bad() != nullptr)
         return unexpected(optimize_error{optimize_errc::invalid_limit});
-    return detail::optimizer(system, goal, work, within, effort).run();
+    limits finite = within;
+    if (finite.latency == no_limit) finite.latency.reset();
+    return detail::optimizer(system, goal, work, finite, effort).run();
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum

@@ -28,7 +28,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The options of a `ring_manager`.
 struct ring_manager_options {
-    /// The time between two status messages, and about that until a proposal is repeated; > 0, up to a day.
+    /// The time between two status messages, and about that until a proposal is repeated; > 0.
     std::chrono::nanoseconds interval = std::chrono::seconds(1);
     /// Whether a node without records may take the first view for the current one, as at the first start of a cluster.
     bool is_new_cluster = false;
@@ -39,8 +39,7 @@ struct ring_manager_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (interval.count() <= 0 || interval > std::chrono::hours(24))
-            return "interval: expected more than 0 and at most a day";
+        if (interval.count() <= 0) return "interval: expected more than 0";
         return nullptr;
     }
 };

@@ -128,7 +128,8 @@ private:
         if (now > latest_) latest_ = now;
     }
     bool has_expired(steady_time seen, steady_time now) const {
-        return seen <= now - options_.remember_for;
+        return now >= steady_time::min() + options_.remember_for &&
+               seen <= now - options_.remember_for;
     }
     bool add(const Key& key, steady_time time) {
         const auto [at, is_new] = seen_.try_emplace(key, time);

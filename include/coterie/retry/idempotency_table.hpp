@@ -93,8 +93,8 @@ constexpr claim_verdict verdict_of(const call_record<Result>& record, std::uint6
 /// Options of an idempotency_table: times, and the number of calls.
 ///
 /// `remember_for` is how long a call is remembered when it is over. `lease` is how long a call may run before another
-/// one may run it. `capacity` is the largest number of records. Requires: all above zero, and the times at most 20
-/// years.
+/// one may run it. `capacity` is the largest number of records. Requires: all above zero. The times may be
+/// `no_limit`.
 struct idempotency_options {
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
     std::chrono::nanoseconds lease = std::chrono::seconds(30);
@@ -102,13 +102,8 @@ struct idempotency_options {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        if (remember_for.count() <= 0 || remember_for > longest) {
-            return "remember_for: expected more than 0, at most 20 years";
-        }
-        if (lease.count() <= 0 || lease > longest) {
-            return "lease: expected more than 0, at most 20 years";
-        }
+        if (remember_for.count() <= 0) return "remember_for: expected more than 0";
+        if (lease.count() <= 0) return "lease: expected more than 0";
         if (capacity == 0) return "capacity: expected more than 0";
         return nullptr;
     }
@@ -389,8 +384,10 @@ auto idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
     -> outcome {
     steady_time since = call.record->since;
     if constexpr (!ledger_store<Store>) {
-        // A store without a ledger predates `since` too.
-        since = call.record->until - (call.record->result ? options_.remember_for : options_.lease);
+        // A store without a ledger predates `since` too. A record without an end may have been written just now.
+        const auto span = call.record->result ? options_.remember_for : options_.lease;
+        const bool is_endless = span == no_limit || call.record->until == no_limit;
+        since = is_endless ? ledger_.latest : call.record->until - span;
     } else if (since == steady_time::min()) {
         // A record of 6e15778 was written before its own end, and before this table was first used. The options
         // cannot tell more, since they may have changed.

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/detail/fault_operand_text.hpp>
 #include <coterie/sim/detail/sort_by_time.hpp>
@@ -42,7 +43,8 @@ struct clock_fault_profile {
     std::chrono::nanoseconds lasting = duration / 10;
     /// The smallest offset from the true time. Each order of magnitude up to `max_offset` is equally likely.
     std::chrono::nanoseconds min_offset = std::chrono::seconds(1);
-    /// The largest offset. It does not limit the one fault in five that sets the clock to 1970.
+    /// The largest offset. It does not limit the one fault in five that sets the clock to 1970. No offset exceeds
+    /// 100 years, the most that a script can hold.
     std::chrono::nanoseconds max_offset = std::chrono::hours(50 * 365 * 24);
     /// The share of the script's restarts that begin with a wrong clock, if `max_wrong` allows it.
     probability at_restart = percent(50);
@@ -52,13 +54,10 @@ struct clock_fault_profile {
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (duration > max_text_duration) return "duration: expected at most 100 hours";
-        if (between.count() < 0 || between > max_text_duration)
-            return "between: expected 0 to 100 hours";
-        if (lasting.count() < 0 || lasting > max_text_duration)
-            return "lasting: expected 0 to 100 hours";
+        if (between.count() < 0) return "between: expected 0 or more";
+        if (lasting.count() < 0) return "lasting: expected 0 or more";
         if (min_offset.count() <= 0) return "min_offset: expected more than 0";
-        if (max_offset < min_offset || max_offset > detail::max_clock_offset)
-            return "max_offset: expected min_offset to 100 years";
+        if (max_offset < min_offset) return "max_offset: expected min_offset or more";
         return nullptr;
     }
 };
@@ -101,7 +100,8 @@ public:
 
 private:
     void draw_before(nanoseconds end) {
-        for (; next_ < std::min(end, profile_.duration); next_ += draw_time(profile_.between))
+        for (; next_ < std::min(end, profile_.duration);
+             next_ = coterie::detail::saturating_sum(next_, draw_time(profile_.between)))
             draw_fault(next_, coterie::detail::index_below(random_, nodes_.size()));
     }
 
@@ -143,15 +143,15 @@ private:
 
     /// Picks a doubling of `min_offset` and then a size within it, rounded so that the script is easy to read.
     nanoseconds draw_offset() {
-        const std::int64_t least = profile_.min_offset.count();
-        const std::int64_t most = profile_.max_offset.count();
+        const std::int64_t least = std::min(profile_.min_offset, max_clock_offset).count();
+        const std::int64_t most = std::min(profile_.max_offset, max_clock_offset).count();
         std::uint64_t doublings = 0;
         while (least << doublings <= most / 2) ++doublings;
         const std::int64_t low = least << uniform_below(random_, doublings + 1);
         const nanoseconds size(uniform_between(random_, low, std::min(2 * low, most)));
         const nanoseconds unit = size > max_text_duration ? nanoseconds(std::chrono::hours(24))
                                                           : std::chrono::milliseconds(1);
-        return std::max(size - size % unit, profile_.min_offset);
+        return std::max(size - size % unit, nanoseconds(least));
     }
 
     const clock_fault_profile& profile_;

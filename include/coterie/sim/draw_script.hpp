@@ -23,6 +23,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/detail/sort_by_time.hpp>
 #include <coterie/sim/fault_kind.hpp>
@@ -122,7 +123,7 @@ public:
 
     fault_script draw() {
         for (nanoseconds t = pause(profile_.between); t < profile_.duration;
-             t += pause(profile_.between))
+             t = coterie::detail::saturating_sum(t, pause(profile_.between)))
             draw_fault(t);
         sort_by_time(script_.faults);
         script_.faults.push_back({.at = whole(profile_.duration), .kind = fault_kind::calm});
@@ -170,7 +171,7 @@ private:
         for (const auto& kind : kinds) sum += kind.first;
         if (sum == 0) return;
         std::uint64_t choice = uniform_below(random_, sum);
-        const nanoseconds end = t + pause(profile_.lasting);
+        const nanoseconds end = coterie::detail::saturating_sum(t, pause(profile_.lasting));
         for (const auto& [weight, draw_kind] : kinds) {
             if (choice < weight) return (this->*draw_kind)(t, end);
             choice -= weight;

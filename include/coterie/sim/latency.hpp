@@ -12,18 +12,20 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/random.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
-/// Draws an exponential random duration with a given mean, in whole nanoseconds.
+/// Draws an exponential random duration with a given mean, in whole nanoseconds. A mean of `no_limit` gives that.
 ///
 /// Complexity: about six draws. Source: von Neumann, "Various techniques used in connection with random digits", NBS
 /// AMS 12, 1951: comparisons of uniform numbers, no logarithm.
 template <random_bit_generator G>
 [[nodiscard]] std::chrono::nanoseconds draw_exponential(G&& g, std::chrono::nanoseconds mean) {
     COTERIE_ASSERT(mean.count() >= 0);
+    if (mean == no_limit) return mean;
     const auto unit = static_cast<std::uint64_t>(mean.count());
     for (std::int64_t whole = 0;; ++whole) {
         const std::uint64_t first = coterie::detail::draw64(g);
@@ -36,7 +38,9 @@ template <random_bit_generator G>
         }
         if (!odd) continue;
         const std::uint64_t part = coterie::detail::multiply(first, unit).high;
-        return mean * whole + std::chrono::nanoseconds(static_cast<std::int64_t>(part));
+        return coterie::detail::saturating_sum(
+            coterie::detail::saturating_product(mean, whole),
+            std::chrono::nanoseconds(static_cast<std::int64_t>(part)));
     }
 }
 
@@ -90,8 +94,10 @@ public:
         if (spread_.count() > 0)
             d += std::chrono::nanoseconds(
                 uniform_between(g, std::int64_t{0}, static_cast<std::int64_t>(spread_.count())));
-        if (mean_beyond_.count() > 0) d += draw_exponential(g, mean_beyond_);
-        if (tail_chance_ > 0 && bernoulli(g, tail_chance_)) d += draw_exponential(g, tail_mean_);
+        if (mean_beyond_.count() > 0)
+            d = coterie::detail::saturating_sum(d, draw_exponential(g, mean_beyond_));
+        if (tail_chance_ > 0 && bernoulli(g, tail_chance_))
+            d = coterie::detail::saturating_sum(d, draw_exponential(g, tail_mean_));
         return d;
     }
 

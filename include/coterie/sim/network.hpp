@@ -263,7 +263,7 @@ void network<Message>::launch(trace::node_id from, trace::node_id to, trace::mes
                        std::chrono::nanoseconds(static_cast<std::int64_t>(seconds * 1e9));
         arrival = p.busy_until;
     }
-    arrival += profile.delay.draw(random_);
+    arrival = saturating_add(arrival, profile.delay.draw(random_));
     if (profile.in_order) {
         pipe& p = pipes_[{from, to}];
         arrival = p.last_arrival = std::max(p.last_arrival, arrival);
@@ -279,7 +279,7 @@ void network<Message>::launch_in_stream(flight f, link_profile profile) {
     steady_time& last = pipes_[{f.from, f.to}].last_arrival;
     const double failure = profile.loss + profile.corruption;
     for (int tries = 0; tries < most_resends && failure > 0 && bernoulli(random_, failure); ++tries)
-        last = std::max(last, world_->now()) + resend_time;
+        last = saturating_add(std::max(last, world_->now()), resend_time);
     profile.in_order = true;
     launch(f.from, f.to, f.number, std::move(f.message), profile);
 }

@@ -441,9 +441,11 @@ COTERIE_DETAIL_DECL void world::correct_clock(trace::node_id id, ntp_discipline 
     const auto bound = how.precision.count();
     const std::chrono::nanoseconds wrong(uniform_between(clocks_random_, -bound, bound));
     const std::chrono::nanoseconds ahead =
-        detail::clamped_sum(n.wall_now().time_since_epoch(), wrong - wall_now().time_since_epoch());
+        detail::clamped_sum(n.wall_now().time_since_epoch(),
+                            detail::clamped_sum(wrong, -wall_now().time_since_epoch()));
     if (!n.clock_.frozen()) n.clock_.correct(now(), ahead, how);
     n.arm();
+    if (how.interval == no_limit) return;
     after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
 }
 

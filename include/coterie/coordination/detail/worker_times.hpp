@@ -22,6 +22,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
+/// Two such times can be added to the wall time without overflow.
+inline constexpr std::chrono::nanoseconds longest_worker_time = std::chrono::hours(24 * 365 * 100);
+
 /// A high-water mark, and the unused spans below it. No time is before 1970.
 struct worker_times {
     /// The times from `from` up to, but without, `until`.

@@ -397,7 +397,7 @@ private:
         const auto quiet = now - l.heard_at;
         if (l.of == nullptr) return quiet >= options.connect_timeout;
         if (l.is_unanswered && quiet >= options.silence / 3) greet(l);
-        return quiet >= (l.is_unanswered ? options.silence : idle * options.silence);
+        return (l.is_unanswered ? quiet : quiet / idle) >= options.silence;
     }
 
     // A session that nobody uses is kept so many times longer than one whose peer does not answer.

@@ -140,7 +140,11 @@ public:
     [[nodiscard]] const strand& on() const noexcept { return on_; }
     /// How often to look for what takes too long.
     [[nodiscard]] std::chrono::nanoseconds check_interval() const noexcept {
-        return std::min({options_.connect_timeout, options_.message_timeout, options_.silence}) / 4;
+        // A check also finds certificates that are no longer trusted, so it must run without any timeout too.
+        constexpr std::chrono::nanoseconds most = std::chrono::minutes(1);
+        return std::min(
+                   {options_.connect_timeout, options_.message_timeout, options_.silence, most}) /
+               4;
     }
     [[nodiscard]] const asio_host_options& options() const noexcept { return options_; }
     [[nodiscard]] asio_host_options& options() noexcept { return options_; }

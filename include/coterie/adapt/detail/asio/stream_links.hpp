@@ -69,6 +69,7 @@ struct stream_link {
     udp::endpoint endpoint{};
     // NOLINTEND(readability-redundant-member-init)
     bool has_alternatives = false;  // Other endpoints of the address have not been tried.
+    bool has_failed = false;        // The next check ends it.
     bool will_flush = false;        // soon
 };
 
@@ -411,7 +412,7 @@ private:
     }
 
     void end_soon(link& l) {
-        l.since -= net_.options().connect_timeout;
+        l.has_failed = true;
         check_.next = steady_time::min();
         net_.wake_by(check_.next);
     }
@@ -433,7 +434,7 @@ private:
         if (l.at == stage::greeting || l.at == stage::asking) {
             // Messages wait for connect_timeout in all, so a silent endpoint must leave time for the next one.
             const int shares = l.has_alternatives && l.at == stage::greeting ? 4 : 1;
-            if (now - l.since >= options.connect_timeout / shares) end(l);
+            if (l.has_failed || now - l.since >= options.connect_timeout / shares) end(l);
         } else if (l.at == stage::held) {
             // The other connection has had its time.
             const auto limit =

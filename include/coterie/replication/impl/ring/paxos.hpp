@@ -137,7 +137,9 @@ inline void ring_manager::begin_round(steady_time now, output& out) {
     for (const placement::node& n : view_.now().nodes())
         send(n.name, kind::prepare, {.promised = ballot}, out);
     // Rounds get more time after each failure, and a jitter keeps two proposers from preempting each other for ever.
-    const auto least = options_.interval * (1 << std::min(failed_rounds_++, 3U)) / 2;
+    const auto least = coterie::detail::saturating_product(options_.interval,
+                                                           1 << std::min(failed_rounds_++, 3U)) /
+                       2;
     const std::uint64_t draw = coterie::detail::mix64(ballot.proposer + ballot.round);
     const auto jitter = least / 1024 * static_cast<std::int64_t>(draw % 1024);
     next_round_ = saturating_add(now, std::max(least + jitter, std::chrono::nanoseconds(1)));
@@ -182,7 +184,7 @@ inline void ring_manager::on_request(const std::string& from, const message& m, 
     if (m.kind == kind::prepare) return send(from, kind::promise, vote_, out);
     send(from, kind::accepted, {.promised = vote_.promised, .accepted = vote_.accepted}, out);
     // If the proposer dies now, the view may be chosen although nobody knows it.
-    plan_round(saturating_add(now, 2 * options_.interval));
+    plan_round(saturating_add(now, coterie::detail::saturating_product(options_.interval, 2)));
 }
 
 // --- details: recovery -------------------------------------------------------------------------------

@@ -185,12 +185,13 @@ inline void ring_manager::list_progress() {
 }
 
 inline void ring_manager::expire_progress(steady_time now) {
+    const auto silence =
+        coterie::detail::saturating_product(options_.interval, intervals_until_silent);
     for (std::size_t i = 0; i < progress_.size(); ++i) {
         node_progress& p = progress_[i];
         // A node of another cluster knows of no change, and so does not report in each interval.
         if (p.node == name_ || p.stage == change_stage::other_cluster) continue;
-        if (now >= saturating_add(reported_at_[i], intervals_until_silent * options_.interval))
-            p.stage = change_stage::no_response;
+        if (now >= saturating_add(reported_at_[i], silence)) p.stage = change_stage::no_response;
     }
 }
 
@@ -212,7 +213,9 @@ inline void ring_manager::note_progress(const node_progress& report, steady_time
     // All acceptors learn at about the same time that the change may end. They take turns, so that their rounds do not
     // collide.
     if (rank.has_value() && count_not_ready() == 0)
-        plan_round(saturating_add(now, options_.interval / 4 * static_cast<std::int64_t>(*rank)));
+        plan_round(
+            saturating_add(now, coterie::detail::saturating_product(
+                                    options_.interval / 4, static_cast<std::int64_t>(*rank))));
 }
 
 inline std::size_t ring_manager::count_not_ready() const {
