@@ -6,6 +6,7 @@ Each header: the SPDX line, #pragma once, no barred or foreign include, includes
 are on its list (ROOMS), `///` on what is public, no name of a platform's macro, to_string() where a type has a text.
 Layers: no cycle, and only public headers include impl/. The header of a module: all its public headers. The version: the
 same in version.hpp, the vcpkg port and the changelog. docs/architecture.md: the table that ROOMS is.
+Each duration option: a check in the tests that gives it no_limit.
 """
 
 import argparse
@@ -233,6 +234,21 @@ def check_version():
         yield f"the newest version in CHANGELOG.md is not {version}"
 
 
+def check_duration_options(names):
+    """Yields each duration in a struct with find_bad() that no test gives no_limit."""
+    tests = "".join(path.read_text() for path in (headers.ROOT / "tests/adapt").glob("*_test.cpp"))
+    listed = set(re.findall(r"CHECK_(?:NO_LIMIT|FINITE)\(\s*(\w+),\s*(?:\w+::)*(\w+)", tests))
+    duration = r"(?:std::optional<)?(?:std::chrono::)?(?:\w*seconds|minutes|hours|days|duration<.*>)>?"
+    for header in names:
+        text = (headers.LIBRARY / header).read_text()
+        for indent, struct, body in re.findall(r"^( *)struct (\w+)[^;\n]*\{\n(.*?)^\1\};", text, re.M | re.S):
+            if "find_bad() const" not in body:
+                continue
+            for field in re.findall(rf"^{indent}    {duration} (\w+)(?: =|\{{|;)", body, re.M):
+                if (field, struct) not in listed:
+                    yield f"{header} has {struct}::{field}, which tests/adapt/no_limit_test.cpp does not list"
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -245,6 +261,7 @@ def main():
     problems += check_umbrellas(set(names))
     problems += check_texts(set(names))
     problems += check_compiled(set(names))
+    problems += check_duration_options(names)
     problems += check_architecture()
     problems += check_version()
     for problem in problems:

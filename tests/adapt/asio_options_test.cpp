@@ -28,6 +28,7 @@
 
 #include "adapt/asio_peers.hpp"
 #include "support/catch.hpp"
+#include "support/duration_options.hpp"
 #include "support/option_rows.hpp"
 #include "support/ports.hpp"
 #include "support/temporary_folder.hpp"
@@ -236,4 +237,10 @@ TEST_CASE("times of the streams to a store server") {
     SET_ALONE(bad, message_timeout) = seconds(0);
     SET_ALONE(bad, silence) = seconds(-1);
     test::check_aborts(bad, [](const times& o) { (void)adapt::server_link({}, o); });
+}
+
+TEST_CASE("each duration of store_stream_times takes no_limit") {
+    CHECK_NO_LIMIT(connect_timeout, adapt::store_stream_times{});
+    CHECK_NO_LIMIT(message_timeout, adapt::store_stream_times{});
+    CHECK_NO_LIMIT(silence, adapt::store_stream_times{});
 }

@@ -11,6 +11,7 @@
 
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/clock.hpp>
 
 #include "support/catch.hpp"
 
@@ -43,6 +44,10 @@ std::string error(std::string_view what, int code) {
 TEST_CASE("A lease is granted for whole seconds") {
     const request q{.what = request::grant, .lease = 77, .ttl = std::chrono::milliseconds(1200)};
     CHECK(is_call(adapt::etcd_call_for(q), "/v3/lease/grant", R"({"ID":"77","TTL":"2"})"));
+    auto endless = q;
+    endless.ttl = coterie::no_limit;
+    CHECK(is_call(adapt::etcd_call_for(endless), "/v3/lease/grant",
+                  R"({"ID":"77","TTL":"9000000000"})"));
     CHECK(to(q, R"(,"ID":"77","TTL":"3")") ==
           reply{.revision = 7, .lease = 77, .ttl = std::chrono::seconds(3)});
     CHECK(adapt::etcd_reply_to(q, error("etcdserver: lease already exists", 9)).error ==

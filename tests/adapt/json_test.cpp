@@ -232,7 +232,7 @@ TEST_CASE("a wrong option is an error that names the key") {
         {R"({"backoff":{"cap":"0.5ns"}})", range + R"("0.5ns")"},
         {R"({"backoff":{"cap":"9999999h"}})", range + R"("9999999h")"},
         {R"({"backoff":{"base":"2s","cap":"1s"}})",
-         "backoff.cap: expected a backoff of at least base"},
+         "backoff.cap: expected a backoff from base to coterie::no_limit"},
         {R"({"max_attempts":0})", "max_attempts: expected at least 1"},
         {R"({"max_attempts":-1})", integer + "-1"},
         {R"({"max_attempts":2.5})", integer + "2.5"},

@@ -3,11 +3,13 @@
 // The default and each field set alone work through a failure. An invalid value is refused by its name.
 #include <string>
 
+#include <coterie/adapt/sqlite_idempotency_table.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 
 #include "support/catch.hpp"
+#include "support/duration_options.hpp"
 #include "support/option_rows.hpp"
 #include "support/store_suite.hpp"
 #include "support/temporary_folder.hpp"
@@ -50,4 +52,8 @@ TEST_CASE("options of an SQLite file") {
         CHECK(store::open(file, o).error() ==
               adapt::sqlite_error{adapt::sqlite_errc::bad_option, file, text});
     });
+}
+
+TEST_CASE("each duration of sqlite_idempotency_options takes no_limit") {
+    CHECK_NO_LIMIT(remember_for, adapt::sqlite_idempotency_options{});
 }

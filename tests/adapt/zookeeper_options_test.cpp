@@ -12,6 +12,7 @@
 #include <coterie/coordination/request.hpp>
 
 #include "support/catch.hpp"
+#include "support/duration_options.hpp"
 #include "support/option_rows.hpp"
 #include "support/ports.hpp"
 
@@ -61,4 +62,10 @@ TEST_CASE("options of a link to ZooKeeper") {
     SET_ALONE(bad, max_request_bytes) = 0;
     SET_ALONE(bad, keep_erased) = seconds(0);
     test::check_aborts(bad, [](const zookeeper_options& o) { (void)adapt::zookeeper_link(o); });
+}
+
+TEST_CASE("each duration of zookeeper_options takes no_limit") {
+    CHECK_NO_LIMIT(patience, adapt::zookeeper_options{});
+    CHECK_NO_LIMIT(poll_time, adapt::zookeeper_options{});
+    CHECK_NO_LIMIT(keep_erased, adapt::zookeeper_options{});
 }

@@ -95,6 +95,15 @@ TEST_CASE("a generator runs on a manual clock with the default sleeper") {
     CHECK(ids.next().has_value());
 }
 
+TEST_CASE("a store without a ledger does not run an evicted call again that had no time limit") {
+    retry::idempotency_table<int, int, store_without_ledger> calls(
+        {.remember_for = no_limit, .capacity = 1});
+    const steady_time issued(seconds(100));
+    for (const int key : {1, 2})
+        REQUIRE(calls.complete(key, calls.begin(key, 7, issued).token, 42, issued).has_value());
+    CHECK(calls.begin(1, 7, issued + seconds(1), issued).verdict == retry::claim_verdict::expired);
+}
+
 TEST_CASE("a retry environment takes a manual clock and a blocking sleeper") {
     manual_steady_clock clock;
     blocking_sleeper sleeper;

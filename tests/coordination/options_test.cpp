@@ -114,9 +114,14 @@ TEST_CASE("options of a lock") {
     test::option_rows<lock_options> good;
     SET_ALONE(good, value) = "me";
     SET_ALONE(good, wait) = seconds(0);
-    SET_ALONE(good, wait) = seconds(-1);
+    SET_ALONE(good, wait) = seconds(-2);
     SET_ALONE(good, wait) = seconds(1);
     test::check_good(good, [](const lock_options& o) { fail_over({}, {}, o); });
+
+    test::world_bench b(1);
+    b.add("a");
+    const std::uint64_t overflowed = b.lock("a", "l", {.wait = seconds(-1)});
+    CHECK(b.wait_for("a", overflowed, client_event::failed).error == store_errc::invalid);
 }
 
 TEST_CASE("options of a server") {
@@ -166,6 +171,10 @@ TEST_CASE("limits of a keyspace") {
     SET_ALONE(bad, max_ttl) = seconds(0);
     SET_ALONE(bad, max_ttl) = milliseconds(99);
     test::check_aborts(bad, [](const keyspace_limits& o) { (void)keyspace(o); });
+
+    // The log of an earlier release may hold this request.
+    CHECK(keyspace().apply(keyspace::set_limits({.min_ttl = seconds(-1)})).error ==
+          store_errc::none);
 }
 
 TEST_CASE("options of worker ids") {

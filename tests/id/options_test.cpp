@@ -107,15 +107,15 @@ TEST_CASE("each member of a clock policy works alone, in each generator") {
     check({.regression = id::on_regression::fail}, "rrryr");
     check({.tolerance = seconds(2)}, "yrryy");
     check({.tolerance = no_limit}, "yyyyy");
-    check({.tolerance = seconds(-1)}, "rrryr");
+    check({.tolerance = seconds(-2)}, "rrryr");
     check({.exhaustion = id::on_exhaustion::fail}, "yyrxy");
     check({.exhaustion = id::on_exhaustion::borrow}, "yyryy");
     check({.max_borrow = seconds(1)}, "yyryy");
-    check({.max_borrow = seconds(-1)}, "yyryy");
+    check({.max_borrow = seconds(-2)}, "yyryy");
     check({.exhaustion = id::on_exhaustion::borrow, .max_borrow = no_limit}, "yyyyy");
     check({.regression = id::on_regression::wait, .max_wait = no_limit}, "yyyyy");
     check({.max_wait = {}}, "yyrxy");
-    check({.max_wait = seconds(-1)}, "yyrxy");
+    check({.max_wait = seconds(-2)}, "yyrxy");
 }
 
 TEST_CASE("each other option of a generator works alone") {
@@ -131,9 +131,9 @@ TEST_CASE("each other option of a generator works alone") {
     CHECK(troubled({.start = id::sequence_start::random}) == "yyryy");
     CHECK(troubled({.start_key = 7}) == "yyryy");
     CHECK(troubled({.lease_margin = {}}) == "yyryy");
-    CHECK(troubled({.lease_margin = seconds(-1)}) == "yyryy");
+    CHECK(troubled({.lease_margin = seconds(-2)}) == "yyryy");
     CHECK(troubled({.mark_ahead = {}}) == "yyryy");
-    CHECK(troubled({.mark_ahead = seconds(-1)}) == "yyryy");
+    CHECK(troubled({.mark_ahead = seconds(-2)}) == "yyryy");
     CHECK(troubled({.mark_ahead = seconds(60)}) == "yyryr");
 }
 
@@ -176,4 +176,12 @@ TEST_CASE("only a lease without an end leaves a margin without a limit") {
     CHECK(ids.next().error().code == id_errc::lease_expired);
     lease.renew(no_limit);
     CHECK(ids.next().has_value());
+}
+
+TEST_CASE("a lease refuses an overflowed end") {
+    const id::worker_lease overflowed{.expires = wall_time(seconds(-1))};
+    id::renewable_lease lease({});
+    CHECK(test::broken_precondition([&] { lease.replace(overflowed); }) == overflowed.find_bad());
+    CHECK(test::broken_precondition([&] { lease.renew(overflowed.expires); }) ==
+          overflowed.find_bad());
 }

@@ -48,8 +48,8 @@ id::snowflake_options any_options(std::mt19937_64& random, nanoseconds unit) {
                                 id::sequence_start::random};
     id::snowflake_options options{.clock = test::any_policy(random, unit, 10 * unit),
                                   .start = starts[random() % starts.size()]};
-    if (random() % 8 == 0) options.clock.tolerance = -unit;
-    if (random() % 8 == 0) options.clock.max_borrow = -unit;
+    if (random() % 8 == 0) options.clock.tolerance = -2 * unit;
+    if (random() % 8 == 0) options.clock.max_borrow = -2 * unit;
     options.clock.max_wait = nanoseconds::max();
     return options;
 }

@@ -198,4 +198,8 @@ TEST_CASE("limits of the wait for a stable view") {
         waiting.changed(test::written_view("A B | C").view(), steady_time());
         CHECK(waiting.take(steady_time(o.quiet_for)) == split_step::decide);
     });
+
+    test::option_rows<stability_limits> bad;
+    SET_ALONE(bad, unstable_for) = seconds(-1);
+    test::check_aborts(bad, [](const stability_limits& o) { (void)stable_after(o); });
 }

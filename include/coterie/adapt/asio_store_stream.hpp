@@ -62,6 +62,9 @@ struct store_stream_times {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(connect_timeout);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(message_timeout);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(silence);
         constexpr std::chrono::milliseconds least(1);
         if (connect_timeout < least) return "connect_timeout: expected 1 ms or more";
         if (message_timeout < least) return "message_timeout: expected 1 ms or more";

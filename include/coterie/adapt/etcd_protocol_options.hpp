@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <string>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
@@ -41,6 +42,10 @@ struct etcd_protocol_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(patience);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(poll_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(look_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(idle_time);
         if (max_requests == 0) return "max_requests: expected more than 0";
         if (patience.count() <= 0) return "patience: expected more than 0";
         if (poll_time.count() <= 0) return "poll_time: expected more than 0";

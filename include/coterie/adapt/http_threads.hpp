@@ -32,6 +32,7 @@
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -46,6 +47,7 @@ struct http_limits {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_idle_time);
         if (max_threads == 0) return "max_threads: expected more than 0";
         if (max_answer_bytes == 0) return "max_answer_bytes: expected more than 0";
         if (max_unread_lines == 0) return "max_unread_lines: expected more than 0";

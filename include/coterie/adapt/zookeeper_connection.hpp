@@ -61,6 +61,9 @@ struct zookeeper_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(patience);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(poll_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(keep_erased);
         if (patience.count() <= 0) return "patience: expected more than 0";
         if (poll_time.count() <= 0) return "poll_time: expected more than 0";
         if (max_keys == 0) return "max_keys: expected more than 0";

@@ -87,6 +87,7 @@ struct kernel_clock_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(additional_error);
         if (additional_error.count() < 0) return "additional_error: expected 0 or more";
         return nullptr;
     }
@@ -188,6 +189,7 @@ struct bounded_clock_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(cache_for);
         if (cache_for.count() < 0) return "cache_for: expected 0 or more";
         return nullptr;
     }

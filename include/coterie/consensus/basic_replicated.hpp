@@ -101,6 +101,7 @@ struct replicated_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(session_timeout);
         if (const char* const bad = raft.find_bad()) return bad;
         if (max_under_way == 0) return "max_under_way: expected more than 0";
         if (max_sessions == 0) return "max_sessions: expected more than 0";

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -96,6 +97,9 @@ struct raft_options {
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(election_timeout, "nodes store it as a promise not to vote");
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(heartbeat_interval, "it must be below election_timeout");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(hibernate_after);
         if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
         if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
             return "election_timeout: expected twice heartbeat_interval to a day";

@@ -97,7 +97,7 @@ public:
 
     /// Waits for a lock until all who asked before have given it back. Then comes the event `acquired`, with the
     /// fencing token, and later `lost` or `released`. If the lock is not acquired: `timed_out`, `lost`, or `failed`
-    /// (invalid: see is_lock_name).
+    /// (invalid: see is_lock_name and `options.find_bad()`).
     std::uint64_t lock(std::string name, lock_options options, steady_time now, output& out) {
         return lock_all({std::move(name)}, std::move(options), now, out);
     }
@@ -278,7 +278,7 @@ COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output&
 COTERIE_DETAIL_DECL std::uint64_t client::lock_all(std::vector<std::string> names,
                                                    lock_options options, steady_time now,
                                                    output& out) {
-    if (names.empty() || !std::ranges::all_of(names, is_lock_name))
+    if (names.empty() || !std::ranges::all_of(names, is_lock_name) || options.find_bad() != nullptr)
         return answer({.what = event::failed, .error = store_errc::invalid}, out);
     const detail::wait_limit limit(options.wait, session_.options(), now);
     return begin(detail::lock_task(std::move(names), std::move(options.value), limit), now, out);

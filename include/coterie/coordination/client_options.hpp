@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <coterie/coordination/lease.hpp>
+#include <coterie/core/clock.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
 
@@ -32,6 +33,9 @@ struct client_options {
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(patience);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(poll_patience);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (const char* bad = lease.find_bad()) return bad;
         if (servers.empty()) return "servers: expected one at least";
         if (patience.count() <= 0) return "patience: expected more than 0";

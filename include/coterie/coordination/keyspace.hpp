@@ -27,6 +27,7 @@
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -51,6 +52,8 @@ struct keyspace_limits {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_ttl);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_ttl);
         if (max_changes == 0) return "max_changes: expected more than 0";
         if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
         if (max_answer_bytes == 0) return "max_answer_bytes: expected more than 0";
@@ -220,6 +223,8 @@ COTERIE_DETAIL_DECL reply keyspace::take_limits(const std::vector<condition>& va
         if (count < values.size()) value = values[count].modified;
         ++count;
     });
+    // Earlier releases took any negative min_ttl, and their logs must replay to the same state.
+    limits.min_ttl = std::max(limits.min_ttl, std::chrono::nanoseconds(0));
     if (count != values.size() || limits.find_bad() != nullptr)
         return answer_with(store_errc::invalid);
     adopt(limits);

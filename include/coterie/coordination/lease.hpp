@@ -33,6 +33,8 @@ struct lease_options {
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(ttl);
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(stop_time, "it must be a part of ttl");
         if (ttl <= std::chrono::nanoseconds(0)) return "ttl: expected more than 0";
         if (stop_time < std::chrono::nanoseconds(0) || stop_time > ttl / 3)
             return "stop_time: expected 0 to a third of ttl";

@@ -34,10 +34,13 @@ struct lock_options {
     /// A text that others can read: who holds the lock, or how to reach the leader.
     std::string value{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
     /// The longest time to wait. 0: take the lock only if it is free.
-    std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds wait = no_limit;
 
-    /// Returns null: every value of these options is valid.
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(wait);
+        return nullptr;
+    }
 };
 
 /// Returns whether a lock can have this name. It must not be empty, and no part may begin with '~'.

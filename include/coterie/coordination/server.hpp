@@ -43,6 +43,8 @@ struct server_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(poll_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lease_check);
         if (const char* const bad = limits.find_bad()) return bad;
         if (max_waiting == 0) return "max_waiting: expected more than 0";
         if (poll_time.count() <= 0) return "poll_time: expected more than 0";

@@ -47,10 +47,13 @@ struct worker_options {
     /// How far ahead the holder reserves time for ids. If it dies, its worker id stays unused for up to this long.
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);
     /// The longest time to wait for a free worker id. 0: take one only if one is free.
-    std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds wait = no_limit;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_clock_error);
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(ahead, "the worker id would never be free again");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(wait);
         if (count == 0) return "count: expected more than 0";
         if (max_clock_error.count() < 0) return "max_clock_error: expected 0 or more";
         if (ahead.count() <= 0 || ahead > detail::longest_worker_time)

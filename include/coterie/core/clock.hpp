@@ -45,17 +45,18 @@ using steady_time = std::chrono::time_point<std::chrono::steady_clock, std::chro
 struct no_limit_t {
     explicit no_limit_t() = default;
 
-    /// Converts to the longest duration, or to the last time, of any unit.
+    // NOLINTBEGIN(google-explicit-constructor): to initialize an option
+    /// Converts to the longest duration of any unit.
     template <class Rep, class Period>
-    // NOLINTNEXTLINE(google-explicit-constructor): to initialize an option
     constexpr operator std::chrono::duration<Rep, Period>() const noexcept {
         return std::chrono::duration<Rep, Period>::max();
     }
+    /// Converts to the last time of any clock.
     template <class Clock, class Duration>
-    // NOLINTNEXTLINE(google-explicit-constructor)
     constexpr operator std::chrono::time_point<Clock, Duration>() const noexcept {
         return std::chrono::time_point<Clock, Duration>::max();
     }
+    // NOLINTEND(google-explicit-constructor)
 
     /// Returns whether a duration or a time is the largest of its type.
     template <class Time>
@@ -339,6 +340,8 @@ constexpr bool is_overflowed(std::chrono::duration<Rep, Period> d) noexcept {
     return is_wrapped_maximum_of<c::microseconds, c::milliseconds, c::seconds, c::minutes, c::hours,
                                  c::days, c::weeks, c::months, c::years>(d);
 }
+
+constexpr bool is_overflowed(wall_time t) noexcept { return is_overflowed(t.time_since_epoch()); }
 
 /// Returns `a + b`, or the longest duration. Requires: b >= 0.
 constexpr std::chrono::nanoseconds saturating_sum(std::chrono::nanoseconds a,

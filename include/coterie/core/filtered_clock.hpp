@@ -32,6 +32,8 @@ struct filtered_clock_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_step);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(patience);
         if (max_step < std::chrono::milliseconds(1)) return "max_step: expected 1 ms or more";
         if (patience.count() < 0) return "patience: expected 0 or more";
         return nullptr;

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -28,6 +29,7 @@ struct anti_entropy_options {
 
     /// Returns the first option with an invalid value and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
         if (interval.count() <= 0) return "interval: expected more than 0";
         if (max_deltas == 0) return "max_deltas: expected more than 0";
         if (max_part_bytes == 0) return "max_part_bytes: expected more than 0";

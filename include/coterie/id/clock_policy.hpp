@@ -30,7 +30,8 @@ enum class on_exhaustion : std::uint8_t {
     borrow,  ///< takes ids of the next unit, at most `max_borrow` ahead of the clock; then waits
 };
 
-/// What a generator does if its clock steps back or a unit is full. A negative duration counts as zero.
+/// What a generator does if its clock steps back or a unit is full. A negative duration counts as zero,
+/// unless it is an overflowed maximum: see `no_limit`.
 struct clock_policy {
     on_regression regression = on_regression::hold;
     /// The longest step back that `hold` accepts. The default is enough for NTP and a leap second.
@@ -43,6 +44,9 @@ struct clock_policy {
 
     /// Returns a message that names an invalid option, or null if all are valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(tolerance);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_borrow);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_wait);
         if (regression > on_regression::fail) return "regression: expected hold, wait or fail";
         if (exhaustion > on_exhaustion::borrow) return "exhaustion: expected wait, fail or borrow";
         return nullptr;

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <type_traits>
 
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/sharing.hpp>
 
@@ -21,9 +22,15 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 /// The right to make ids as `worker` until `expires`.
 struct worker_lease {
     std::uint64_t worker = 0;
-    wall_time expires = wall_time::max();
+    wall_time expires = no_limit;
     /// Larger than the token of every earlier lease of this worker id.
     std::uint64_t fencing_token = 0;
+
+    /// Returns a message if `expires` is what a time such as sys_seconds::max() overflows to, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(expires);
+        return nullptr;
+    }
 
     friend constexpr bool operator==(const worker_lease&, const worker_lease&) = default;
 };
@@ -60,6 +67,7 @@ public:
 
     /// Sets a new end of the same lease. An earlier time ends it early.
     void renew(wall_time expires) noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(worker_lease{.expires = expires});
         slot& now = slots_[version_.load(std::memory_order_relaxed) % 2];
         now.expires.store(expires.time_since_epoch().count(), std::memory_order_release);
     }
@@ -96,6 +104,7 @@ private:
     };
 
     static void write(slot& to, const worker_lease& lease) noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(lease);
         to.worker.store(lease.worker, std::memory_order_release);
         to.fencing_token.store(lease.fencing_token, std::memory_order_release);
         to.expires.store(lease.expires.time_since_epoch().count(), std::memory_order_release);

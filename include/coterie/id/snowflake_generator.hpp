@@ -54,7 +54,8 @@ enum class sequence_start : std::uint8_t {
     random,  ///< starts anywhere in the lower half, by a keyed hash of the time
 };
 
-/// The options of a generator of Snowflakes. A negative duration counts as zero.
+/// The options of a generator of Snowflakes. A negative duration counts as zero,
+/// unless it is an overflowed maximum: see `no_limit`.
 struct snowflake_options {
     clock_policy clock{};
     sequence_start start = sequence_start::zero;
@@ -68,6 +69,8 @@ struct snowflake_options {
 
     /// Returns a message that names an invalid option, or null if all are valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lease_margin);
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(mark_ahead, "a restart waits for the stored mark");
         if (start > sequence_start::random) return "start: expected zero, carry_over or random";
         return clock.find_bad();
     }
@@ -471,6 +474,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     std::uint64_t* const home = home_.acquire();
     if (home != nullptr) *home = 1;
     const worker_lease lease = lease_.current();
+    COTERIE_DETAIL_REQUIRE_VALID(lease);
     if (lease.worker > detail::ones(id_type::node_bits)) return refuse(id_errc::node_too_large);
     if (!offered_.offer(lease)) return refuse(id_errc::forked);
     if (home == nullptr) return refuse(id_errc::no_memory);

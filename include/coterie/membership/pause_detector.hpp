@@ -28,6 +28,7 @@ struct pause_detector_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(tick_interval);
         if (tick_interval.count() <= 0) return "tick_interval: expected more than 0";
         if (missed_ticks == 0) return "missed_ticks: expected more than 0";
         return nullptr;

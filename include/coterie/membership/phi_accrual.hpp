@@ -40,6 +40,9 @@ struct phi_accrual_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_deviation);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(acceptable_pause);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(first_interval);
         if (!(threshold > 0)) return "threshold: expected more than 0";
         if (window == 0 || window > interval_window::max_limit)
             return "window: expected 1 to 65536";

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/membership/stable_after.hpp>
 #include <coterie/membership/swim_options.hpp>
 
@@ -30,7 +31,9 @@ struct resolver_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(stop_after, "the surviving side waits for it");
         if (const char* const bad = swim.find_bad()) return bad;
+        if (const char* const bad = stability.find_bad()) return bad;
         if (founders == 0) return "founders: expected the number of nodes of the cluster";
         // A roll call lasts an eighth of this time, and the responses must arrive within it.
         if (stop_after < 8 * swim.probe_timeout || stop_after > std::chrono::hours(24))

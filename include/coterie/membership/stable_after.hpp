@@ -21,6 +21,7 @@
 #include <optional>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/checked.hpp>
 #include <coterie/membership/cluster_view.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
@@ -34,8 +35,12 @@ struct stability_limits {
     /// longer than `quiet_for`: this side could still run when the other one has replaced it. It may be `no_limit`.
     std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
 
-    /// Returns null: every value of these options is valid.
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+    /// Returns the name of the first invalid option and what was expected, or null.
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(quiet_for);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(unstable_for);
+        return nullptr;
+    }
 
     friend constexpr bool operator==(const stability_limits&, const stability_limits&) = default;
 };
@@ -63,7 +68,7 @@ enum class split_step : std::uint8_t {
 class stable_after {
 public:
     constexpr explicit stable_after(const stability_limits& limits = {}) noexcept
-        : limits_(limits) {}
+        : limits_(coterie::detail::checked(limits)) {}
 
     /// Takes note of a change of the view: a member became reachable or unreachable, or has another status. A whole
     /// view ends the wait. Do not report members that join during a split: they do not count, and would delay the

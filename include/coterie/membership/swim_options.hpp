@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::membership {
@@ -96,6 +97,11 @@ struct swim_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(probe_interval, "it also paces joins and refutations");
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(probe_timeout, "it must be below probe_interval");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(gossip_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(push_pull_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(forget_after);
         if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))
             return "probe_interval: expected more than 0 and at most a day";
         if (probe_timeout.count() <= 0 || probe_timeout >= probe_interval)

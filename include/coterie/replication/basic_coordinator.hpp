@@ -77,6 +77,8 @@ struct read_options {
 
     /// Returns the name of the first option that no ring can satisfy and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_age);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (r == 0 && (quorum::is_serial(level) || level == quorum::consistency_level::any))
             return "level: expected neither any nor a serial level";
         if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
@@ -104,6 +106,7 @@ struct write_options {
 
     /// Returns the name of the first option that no ring can satisfy and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (w == 0 && quorum::is_serial(level)) return "level: expected no serial level";
         if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
         if (is_atomic && level == quorum::consistency_level::any)
@@ -162,6 +165,8 @@ struct coordinator_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(hint_after);
         if (timeout.count() <= 0) return "timeout: expected more than 0";
         if (speculate_at >= 1000) return "speculate_at: expected less than 1000";
         if (hint_after.count() < 0) return "hint_after: expected 0 or more";

@@ -103,6 +103,13 @@ struct replica_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(grace);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(hint_retry);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(compare_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(compare_retry);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(sync_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(page_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(rejoin_delay);
         if (grace.count() < 0) return "grace: expected 0 or more";
         if (max_waiting == 0) return "max_waiting: expected more than 0";
         if (hint_retry.count() <= 0) return "hint_retry: expected more than 0";

@@ -39,6 +39,7 @@ struct ring_manager_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
         if (interval.count() <= 0) return "interval: expected more than 0";
         return nullptr;
     }

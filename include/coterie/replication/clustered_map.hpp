@@ -53,9 +53,9 @@ struct clustered_map_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = map.find_bad()) return bad;
         if (map.copies.compare_interval.count() <= 0)
             return "compare_interval: expected more than 0, or no node could copy its ranges";
-        if (const char* const bad = map.find_bad()) return bad;
         return members.find_bad();
     }
 };

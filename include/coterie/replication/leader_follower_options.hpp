@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
@@ -75,6 +76,8 @@ struct leader_follower_options {
 
     /// Returns the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(heartbeat_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(answer_timeout);
         if (mode == shipping_mode::semi_synchronous && acknowledging_followers == 0)
             return "acknowledging_followers: expected more than 0";
         if (acknowledges_at_once && mode != shipping_mode::asynchronous)

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/status_text.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
@@ -51,6 +52,7 @@ struct reconcile_options {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (timeout.count() <= 0) return "timeout: expected more than 0";
         if (attempts == 0) return "attempts: expected more than 0";
         if (max_message == 0) return "max_message: expected more than 0";

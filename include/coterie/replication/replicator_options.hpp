@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/crdt/anti_entropy_options.hpp>  // IWYU pragma: export
 
@@ -36,6 +37,8 @@ struct replicator_options {
 
     /// Returns the first option with an invalid value and what was expected, or null.
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(catch_up_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(relay_delay);
         for (const std::string& name : peers) {
             if (name.empty()) return "peers: expected no empty name";
         }

@@ -35,7 +35,8 @@ struct throttle_options {
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (!(k >= 1)) return "k: expected at least 1";
-        if (window.find_bad() != nullptr) return "window: expected a length of at least 1 s";
+        if (window.find_bad() != nullptr)
+            return "window: expected a length from 1 s to coterie::no_limit";
         return nullptr;
     }
 };

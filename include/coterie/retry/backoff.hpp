@@ -256,8 +256,10 @@ constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
 constexpr const char* find_bad_range(std::chrono::nanoseconds base,
                                      std::chrono::nanoseconds cap) noexcept {
     if (base.count() > 0 && base <= cap) return nullptr;
-    if (base_of(base, cap).count() <= 0) return "base: expected a backoff above 0";
-    if (cap_of(base, cap) < base_of(base, cap)) return "cap: expected a backoff of at least base";
+    if (base_of(base, cap).count() <= 0)
+        return "base: expected a backoff above 0, up to coterie::no_limit";
+    if (cap_of(base, cap) < base_of(base, cap))
+        return "cap: expected a backoff from base to coterie::no_limit";
     return nullptr;
 }
 
@@ -298,15 +300,16 @@ constexpr std::chrono::nanoseconds proportional_jitter::lowest(
 
 template <jitter Jitter>
 constexpr const char* constant_backoff<Jitter>::find_bad() const noexcept {
-    if (delay.count() < 0) return "delay: expected a backoff of at least 0";
+    if (delay.count() < 0) return "delay: expected a backoff from 0 to coterie::no_limit";
     return detail::find_bad_in(jitter);
 }
 
 template <jitter Jitter>
 constexpr const char* linear_backoff<Jitter>::find_bad() const noexcept {
-    if (base.count() < 0) return "base: expected a backoff of at least 0";
-    if (step.count() < 0) return "step: expected a backoff step of at least 0";
-    if (cap < base && cap != automatic) return "cap: expected a backoff of at least base";
+    if (base.count() < 0) return "base: expected a backoff from 0 to coterie::no_limit";
+    if (step.count() < 0) return "step: expected a backoff step from 0 to coterie::no_limit";
+    if (cap < base && cap != automatic)
+        return "cap: expected a backoff from base to coterie::no_limit";
     return detail::find_bad_in(jitter);
 }
 

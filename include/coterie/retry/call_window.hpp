@@ -39,6 +39,7 @@ struct time_window {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(length);
         if (length < std::chrono::seconds(1)) return "length: expected at least 1 s";
         return nullptr;
     }

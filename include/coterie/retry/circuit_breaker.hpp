@@ -55,8 +55,11 @@ struct breaker_options {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(slow_after);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(open_for);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(probe_lease);
         if (window.find_bad() != nullptr) {
-            return "window: expected 1 to 1000000 calls, or a length of at least 1 s";
+            return "window: expected 1 to 1000000 calls, or a length from 1 s to coterie::no_limit";
         }
         if (!(0 < failure_rate && failure_rate <= 1)) {
             return "failure_rate: expected more than 0, at most 1";

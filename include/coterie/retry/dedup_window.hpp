@@ -39,6 +39,7 @@ struct dedup_options {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(remember_for);
         if (remember_for.count() <= 0) return "remember_for: expected more than 0";
         if (capacity == 0 || capacity > ~std::size_t{0} / 16) {
             return "capacity: expected more than 0, and few enough keys to reserve memory for";

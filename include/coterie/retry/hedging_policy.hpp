@@ -43,7 +43,7 @@ struct hedging_policy {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (delay.count() < 0) return "delay: expected at least 0";
+        if (delay.count() < 0) return "delay: expected 0 to coterie::no_limit";
         if (max_attempts == 0) return "max_attempts: expected at least 1";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
         return nullptr;

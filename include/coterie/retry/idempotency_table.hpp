@@ -102,6 +102,8 @@ struct idempotency_options {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(remember_for);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lease);
         if (remember_for.count() <= 0) return "remember_for: expected more than 0";
         if (lease.count() <= 0) return "lease: expected more than 0";
         if (capacity == 0) return "capacity: expected more than 0";

@@ -46,6 +46,7 @@ struct keyed_rate_options {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(protect_for);
         if (const char* const bad = rate.find_bad()) return bad;
         if (capacity == 0 || capacity > ~std::size_t{0} / 256) {
             return "capacity: expected more than 0, and few enough keys to reserve memory for";

@@ -40,6 +40,7 @@ public:
 
         /// Returns a message that names an invalid option, or null.
         [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            COTERIE_DETAIL_REFUSE_OVERFLOW(ttl);
             if (ttl < std::chrono::seconds(1)) return "ttl: expected at least 1 s";
             if (ratio != 0 && !(1e-6 <= ratio && ratio <= 1000)) {
                 return "ratio: expected 0, or 0.000001 to 1000";

@@ -47,7 +47,7 @@ struct retry_policy {
     std::chrono::nanoseconds min_attempt_time{};
     /// How much longer than the backoff a server may ask to wait. Anything beyond that is ignored. Not negative; by
     /// default there is no limit.
-    std::chrono::nanoseconds max_retry_after_excess = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds max_retry_after_excess = no_limit;
     /// Whether the backoff starts anew after a wait that the server asked for, as in gRPC.
     bool retry_after_resets = false;
     /// A retry comes at a random time after a wait that the server asked for, later by up to this part of the wait.
@@ -55,15 +55,17 @@ struct retry_policy {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_attempt_time);
         // A single attempt never asks a backoff.
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
             if (detail::find_bad_in(throttled) != nullptr) {
-                return "throttled: expected a valid backoff; its find_bad() names the field";
+                return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
+                       "its find_bad() names the field";
             }
         }
         if (max_retry_after_excess.count() < 0)
-            return "max_retry_after_excess: expected at least 0";
+            return "max_retry_after_excess: expected 0 to coterie::no_limit";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
         return nullptr;
     }

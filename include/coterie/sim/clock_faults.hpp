@@ -53,6 +53,11 @@ struct clock_fault_profile {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(duration, "the whole script is drawn at once");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(between);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lasting);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_offset);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_offset);
         if (duration > max_text_duration) return "duration: expected at most 100 hours";
         if (between.count() < 0) return "between: expected 0 or more";
         if (lasting.count() < 0) return "lasting: expected 0 or more";

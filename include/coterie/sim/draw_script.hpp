@@ -87,6 +87,13 @@ struct nemesis_profile {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(duration, "the whole script is drawn at once");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(calm);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(between);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lasting);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(step);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(sync);
         if (between.count() < 0) return "between: expected 0 or more";
         if (lasting.count() < 0) return "lasting: expected 0 or more";
         if (weights.drift > 0 &&

@@ -41,6 +41,9 @@ struct ntp_discipline {
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(precision);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(step_above);
         if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
         if (precision.count() < 0) return "precision: expected 0 or more";
         if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
