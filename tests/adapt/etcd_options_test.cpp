@@ -46,6 +46,7 @@ TEST_CASE("options of the etcd protocol") {
     SET_ALONE(good, max_watches) = test::no_size_limit;
     SET_ALONE(good, patience) = milliseconds(10);
     SET_ALONE(good, patience) = minutes(1);
+    SET_ALONE(good, patience) = no_limit;
     SET_ALONE(good, poll_time) = seconds(1);
     SET_ALONE(good, poll_time) = minutes(1);
     SET_ALONE(good, poll_time) = no_limit;
@@ -66,6 +67,11 @@ TEST_CASE("options of the etcd protocol") {
         p.ask("mock",
               {.number = 2, .asked = {.what = request::poll, .revision = 1, .keys = {.key = "k"}}},
               steady_time(), out);
+        if (o.patience == no_limit) {
+            p.tick(steady_time(minutes(1'000)), out);
+            for (const auto& e : out.events) CHECK(e.event.number != 1);
+            return;
+        }
         for (int i = 0; i < 1'000 && p.next_deadline().has_value(); ++i)
             p.tick(p.next_deadline().value_or(steady_time()), out);
         CHECK_FALSE(p.next_deadline().has_value());

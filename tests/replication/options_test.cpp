@@ -208,6 +208,7 @@ TEST_CASE("options of a reconciliation") {
     test::option_rows<reconcile_options> good, bad;
     SET_ALONE(good, timeout) = milliseconds(1);
     SET_ALONE(good, timeout) = hours(1);
+    SET_ALONE(good, timeout) = no_limit;
     SET_ALONE(good, attempts) = 1;
     SET_ALONE(good, attempts) = 100;
     SET_ALONE(good, max_message) = 1;
@@ -222,8 +223,10 @@ TEST_CASE("options of a reconciliation") {
         test::replica_pair<16> pair(o);
         rng random(1);
         for (int i = 0; i < 100; ++i) (void)pair.nodes[i % 2].insert(test::random_item<16>(random));
-        CHECK(pair.run(0, ~std::uint64_t{0}, {.lost = 100}, random, [] {}).end ==
-              reconcile_news::failed);
+        if (o.timeout != no_limit) {
+            CHECK(pair.run(0, ~std::uint64_t{0}, {.lost = 100}, random, [] {}).end ==
+                  reconcile_news::failed);
+        }
         const auto found = pair.run();
         CHECK(found.end == reconcile_news::finished);
         CHECK(found.named == 100);

@@ -191,9 +191,15 @@ TEST_CASE("each option of a replicator works alone, or is refused by name") {
     SET_ALONE(good, relay_delay) = test::no_time_limit;
     SET_ALONE(good, snapshot_after_bytes) = 0;
     SET_ALONE(good, exchange.max_part_bytes) = 32;
+    SET_ALONE(good, exchange.interval) = test::no_time_limit;
     test::check_good(good, [](const options& chosen) {
         shop_cluster cluster(2, chosen);
         cluster.update(0, test::view_pages(1), 2);
+        if (chosen.exchange.interval == test::no_time_limit) {
+            // Nothing that a partition loses would be sent again.
+            CHECK(cluster.converged().views.find_or_default(0).value() == 1);
+            return;
+        }
         cluster.world.partition({{0}, {1}});
         cluster.world.restart(0);
         cluster.update(0, test::view_pages(2));

@@ -252,7 +252,8 @@ TEST_CASE("options of a ring manager") {
     SET_ALONE(good, is_ring_fixed) = true;
     test::check_good(good, [](const ring_manager_options& options) {
         managers nodes(1, options);
-        nodes.world.crash(0);
+        // Without a limit, the other nodes would wait for the turn of the crashed one for ever.
+        if (options.interval != no_limit) nodes.world.crash(0);
         nodes.change(1, "bcd", seconds(100));
         nodes.run_ready_for(seconds(60));
         CHECK(nodes.changes == (options.is_ring_fixed ? 0 : 1));

@@ -28,7 +28,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The options of a `ring_manager`.
 struct ring_manager_options {
-    /// The time between two status messages, and about that until a proposal is repeated; > 0.
+    /// The time between two status messages, and about that until a proposal is repeated; > 0. With `no_limit`
+    /// a lost message or a node that is down can stall a change for ever.
     std::chrono::nanoseconds interval = std::chrono::seconds(1);
     /// Whether a node without records may take the first view for the current one, as at the first start of a cluster.
     bool is_new_cluster = false;
