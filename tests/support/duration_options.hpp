@@ -45,10 +45,12 @@ std::vector<Duration> overflowed_maxima() {
     add(std::chrono::seconds::max());
     add(std::chrono::minutes::max());
     add(std::chrono::hours::max());
+    // NOLINTBEGIN(misc-include-cleaner): <chrono> has the calendar's units
     add(std::chrono::days::max());
     add(std::chrono::weeks::max());
     add(std::chrono::months::max());
     add(std::chrono::years::max());
+    // NOLINTEND(misc-include-cleaner)
     return all;
 }
 

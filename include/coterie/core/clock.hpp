@@ -334,11 +334,14 @@ constexpr bool is_wrapped_maximum_of(std::chrono::duration<Rep, Period> d) noexc
 /// Returns whether `d` is the negative value that a duration such as seconds::max() has overflowed to.
 template <class Rep, class Period>
 constexpr bool is_overflowed(std::chrono::duration<Rep, Period> d) noexcept {
-    namespace c = std::chrono;
     if (d.count() >= 0) [[likely]]
         return false;
-    return is_wrapped_maximum_of<c::microseconds, c::milliseconds, c::seconds, c::minutes, c::hours,
-                                 c::days, c::weeks, c::months, c::years>(d);
+    // NOLINTBEGIN(misc-include-cleaner): <chrono> has the calendar's units
+    return is_wrapped_maximum_of<std::chrono::microseconds, std::chrono::milliseconds,
+                                 std::chrono::seconds, std::chrono::minutes, std::chrono::hours,
+                                 std::chrono::days, std::chrono::weeks, std::chrono::months,
+                                 std::chrono::years>(d);
+    // NOLINTEND(misc-include-cleaner)
 }
 
 constexpr bool is_overflowed(wall_time t) noexcept { return is_overflowed(t.time_since_epoch()); }
