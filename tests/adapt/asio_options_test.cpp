@@ -235,7 +235,7 @@ TEST_CASE("times of the streams to a store server") {
 
     SET_ALONE(bad, connect_timeout) = seconds(0);
     SET_ALONE(bad, message_timeout) = seconds(0);
-    SET_ALONE(bad, silence) = seconds(-1);
+    SET_ALONE(bad, silence) = seconds(-2);
     test::check_aborts(bad, [](const times& o) { (void)adapt::server_link({}, o); });
 }
 

@@ -169,6 +169,6 @@ TEST_CASE("options of a filtered clock") {
     };
     test::check_good(good, follows_in_the_end);
     SET_ALONE(bad, max_step) = seconds(0);
-    SET_ALONE(bad, patience) = -seconds(1);
+    SET_ALONE(bad, patience) = -seconds(2);
     test::check_aborts(bad, follows_in_the_end);
 }

@@ -123,7 +123,7 @@ TEST_CASE("options of a clock correction") {
     test::check_good(good, correct);
 
     SET_ALONE(bad, interval) = seconds(0);
-    SET_ALONE(bad, precision) = milliseconds(-1);
+    SET_ALONE(bad, precision) = milliseconds(-2);
     SET_ALONE(bad, max_slew) = sim::ppm(-1);
     test::check_aborts(bad, correct);
 }
@@ -166,8 +166,8 @@ TEST_CASE("options of a random fault script") {
     };
     test::check_good(good, run);
 
-    SET_ALONE(bad, between) = seconds(-1);
-    SET_ALONE(bad, lasting) = seconds(-1);
+    SET_ALONE(bad, between) = seconds(-2);
+    SET_ALONE(bad, lasting) = seconds(-2);
     SET_ALONE(bad, drift) = sim::ppm(-1);
     SET_ALONE(bad, drift) = sim::ppm(500'000);
     test::check_aborts(bad, run);
@@ -203,8 +203,8 @@ TEST_CASE("options of random clock faults") {
     test::check_good(good, run);
 
     SET_ALONE(bad, duration) = test::no_time_limit;
-    SET_ALONE(bad, between) = seconds(-1);
-    SET_ALONE(bad, lasting) = seconds(-1);
+    SET_ALONE(bad, between) = seconds(-2);
+    SET_ALONE(bad, lasting) = seconds(-2);
     SET_ALONE(bad, min_offset) = seconds(0);
     SET_ALONE(bad, max_offset) = milliseconds(1);
     test::check_aborts(bad, run);
