@@ -6,6 +6,7 @@
 
 #include <coterie/causality/bounded_clock.hpp>
 #include <coterie/causality/hybrid_logical_clock.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/core/test_environment.hpp>
 
@@ -40,4 +41,14 @@ TEST_CASE("a bounded clock in an environment has the error that the test sets") 
     CHECK(exact.now() == causality::clock_interval{now, now, synchronised});
     CHECK(unsure.now() ==
           causality::clock_interval{now - seconds(2), now + seconds(2), synchronised});
+}
+
+TEST_CASE("a hybrid clock whose mark has no limit allows no restart") {
+    const test_environment env(1);
+    memory_mark mark;
+    causality::hybrid_logical_clock clock(env, {.mark_ahead = no_limit}, mark);
+    const auto first = clock.now().value();
+    env.advance(hours(100'000));
+    CHECK(first < clock.now().value());
+    CHECK_FALSE(causality::hybrid_logical_clock(env, {}, mark).now().has_value());
 }

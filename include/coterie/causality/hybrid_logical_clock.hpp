@@ -53,7 +53,7 @@ struct hybrid_clock_options {
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(max_offset);
-        COTERIE_DETAIL_REFUSE_NO_LIMIT(mark_ahead, "a restart waits for the stored mark");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
         if (max_offset.count() < 0) return "max_offset: expected 0 or more";
         if (mark_ahead.count() < 0) return "mark_ahead: expected 0 or more";
         return nullptr;

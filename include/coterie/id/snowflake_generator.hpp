@@ -64,13 +64,13 @@ struct snowflake_options {
     /// Ids end this long before the lease does. A clock that is wrong by less does no harm.
     std::chrono::nanoseconds lease_margin = std::chrono::milliseconds(500);
     /// The time by which the mark is written ahead. A shorter one needs more writes. With a longer one a restart may
-    /// wait longer.
+    /// wait longer. After `no_limit`, no restart on that mark gives an id.
     std::chrono::milliseconds mark_ahead = std::chrono::seconds(1);
 
     /// Returns a message that names an invalid option, or null if all are valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(lease_margin);
-        COTERIE_DETAIL_REFUSE_NO_LIMIT(mark_ahead, "a restart waits for the stored mark");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
         if (start > sequence_start::random) return "start: expected zero, carry_over or random";
         return clock.find_bad();
     }
