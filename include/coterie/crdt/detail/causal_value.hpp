@@ -12,6 +12,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
@@ -35,14 +36,18 @@ public:
     causal_value(const causal_value& other) : state_(other.whole()) {}
     /// What is lent stays with whom it is lent to: that is copied.
     causal_value(causal_value&& other) noexcept
-        : state_(other.loan_.is_lent() ? state_type(other.whole()) : std::move(other.state_)) {}
+        : state_(other.loan_.is_lent() ? other.copy_for_move() : std::move(other.state_)) {}
     causal_value& operator=(const causal_value& other) {
         if (this != &other) assign(state_type(other.whole()));
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
-        if (other.loan_.is_lent()) return *this = other;
-        if (this != &other) assign(std::move(other.state_));
+        if (this == &other) return *this;
+        if (other.loan_.is_lent()) {
+            assign(other.copy_for_move());
+        } else {
+            assign(std::move(other.state_));
+        }
         return *this;
     }
     ~causal_value() = default;
@@ -192,6 +197,19 @@ protected:
     state_type state_;
 
 private:
+    /// Returns a copy of a lent state. If the copy throws, the result is empty, and the update fails.
+    [[nodiscard, gnu::noinline]] state_type copy_for_move() noexcept {
+        state_type copy;
+        const auto make_copy = [&] { copy = state_type(whole()); };
+        if (loan_.is_away()) {
+            // The function has moved the map that called it, so the error is update_in_progress.
+            coterie::detail::try_catch(make_copy, [this] { (void)loan_.refuses_change(); });
+        } else {
+            loan_.log()->failed_move().catch_from(make_copy);
+        }
+        return copy;
+    }
+
     void assign(state_type&& state) {
         if (loan_.refuses_change()) return;
         if (auto* const log = loan_.log()) log->keep_whole(std::move(state_));
@@ -316,6 +334,7 @@ public:
 
     /// Merges a value that the function has returned. Returns: the delta of all that was done, or an error.
     expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
+        log_.failed_move().rethrow_if_any();
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
             // A replica only grows, so an assignment counts as a merge.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <coterie/core/expected.hpp>
+#include <coterie/crdt/detail/deferred_exception.hpp>
 #include <coterie/crdt/error.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -24,6 +25,7 @@ struct journal {
     std::optional<Value> before;
     /// The deltas since then. They need not be new to `before`, so an undo must not take them out of it.
     Value later;
+    deferred_exception failed_move;
 };
 
 template <class Derived>
@@ -76,8 +78,8 @@ public:
         return *this;
     }
     journaled& operator=(journaled&& other) noexcept {
-        keep_whole();
-        other.keep_whole();
+        if (needs_whole()) set_aside();
+        if (other.needs_whole()) other.prepare_to_move();
         return *this;
     }
     ~journaled() = default;
@@ -91,7 +93,9 @@ private:
 
     journaled() = default;
     journaled(const journaled& /*other*/) noexcept {}
-    journaled(journaled&& other) noexcept { other.keep_whole(); }
+    journaled(journaled&& other) noexcept {
+        if (other.needs_whole()) other.prepare_to_move();
+    }
 
     void record(const Derived& delta) {
         if (journal_ == nullptr) return;
@@ -103,9 +107,24 @@ private:
     void record_merge(const Derived& other) {
         if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
     }
+
+    [[nodiscard]] bool needs_whole() const noexcept {
+        return journal_ != nullptr && !journal_->before.has_value();
+    }
     void keep_whole() {
-        if (journal_ != nullptr && !journal_->before.has_value())
-            journal_->before.emplace(static_cast<const Derived&>(*this));
+        if (needs_whole()) journal_->before.emplace(static_cast<const Derived&>(*this));
+    }
+    /// Moves the contents into the journal.
+    [[gnu::noinline]] void set_aside() noexcept {
+        // The journal must not see this move.
+        journal<Derived>* const done = std::exchange(journal_, nullptr);
+        done->before.emplace(std::move(static_cast<Derived&>(*this)));
+        journal_ = done;
+    }
+    /// Copies the contents into the journal. If that throws, the journal takes them, and the move gets an empty value.
+    [[gnu::noinline]] void prepare_to_move() noexcept {
+        journal_->failed_move.catch_from([this] { keep_whole(); });
+        if (needs_whole()) set_aside();
     }
 
     journal<Derived>* journal_ = nullptr;
@@ -126,6 +145,7 @@ public:
 
     /// Returns the delta of all that was done. An assignment counts as a merge, since a replica only grows.
     [[nodiscard]] expected<Value, crdt_errc> finish() {
+        journal_.failed_move.rethrow_if_any();
         if (journal_.before.has_value()) {
             journal_.later.merge(value_->delta_since(*journal_.before));
             *value_ = std::move(*journal_.before);

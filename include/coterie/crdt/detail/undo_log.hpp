@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <coterie/causality/causal_context.hpp>
+#include <coterie/crdt/detail/deferred_exception.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/error.hpp>
 
@@ -33,6 +34,7 @@ public:
     /// A call that cannot return an error makes the whole update fail.
     void refuse(crdt_errc cause) noexcept { refusal_ = cause; }
     [[nodiscard]] std::optional<crdt_errc> refusal() const noexcept { return refusal_; }
+    [[nodiscard]] deferred_exception& failed_move() noexcept { return failed_move_; }
 
     /// An event is new in the context.
     void note(const dot<Replica>& event) {
@@ -125,6 +127,7 @@ private:
     std::optional<state_type> whole_;
     const Replica* writer_;
     std::optional<crdt_errc> refusal_;
+    deferred_exception failed_move_;
 };
 
 /// Where a value's log is while the value is lent to somebody; and whether its own state is away, since a part of it
