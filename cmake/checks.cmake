@@ -201,8 +201,25 @@ coterie_add_check(
     -DCOTERIE_HAS_SODIUM -DTHREADED ${units} ${benchmark_programs}
 )
 
+# The checked containers of libstdc++ 12 are no literal types, so a constexpr function cannot use them.
+set(debug_mode ${CMAKE_CXX_COMPILER} ${flags} ${warnings} -Werror -D_GLIBCXX_DEBUG)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    foreach(standard IN ITEMS 20 23)
+        coterie_add_check(
+            debug_containers.cxx${standard} ${debug_mode} -std=c++${standard} -DCOTERIE_NO_DEPRECATION_WARNINGS -fsyntax-only
+            ${PROJECT_BINARY_DIR}/generated/every_header.cpp
+        )
+    endforeach()
+endif()
+set(debug_program ${PROJECT_BINARY_DIR}/debug_containers)
+coterie_add_check(debug_containers.build ${debug_mode} -std=c++20 tests/consumers/debug_containers.cpp -o ${debug_program})
+coterie_add_check(debug_containers.run ${debug_program})
+set_tests_properties(debug_containers.build PROPERTIES FIXTURES_SETUP debug_program)
+set_tests_properties(debug_containers.run PROPERTIES FIXTURES_REQUIRED debug_program)
+
 set_property(
     TEST header.rules links raft_rules error_table single_include diagnostics format snippets benchmarks.syntax
+         debug_containers.build debug_containers.run
     APPEND PROPERTY LABELS sources
 )
 # These two take longest, so they start first.

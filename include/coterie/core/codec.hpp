@@ -57,7 +57,7 @@ constexpr void encode_to(writer& w, const T& x) {
 
 /// Returns the encoding of a value.
 template <encodable T>
-[[nodiscard]] constexpr std::vector<std::byte> encode(const T& x) {
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::byte> encode(const T& x) {
     std::vector<std::byte> out;
     writer w(out);
     encode_to(w, x);
@@ -76,7 +76,7 @@ template <encodable T>
 /// `encode` knows no limits. Use this for bytes that must be readable later, while the value still exists.
 /// Errors: those that `decode` would return. Complexity: that of `encode` and `decode`.
 template <encodable T>
-[[nodiscard]] constexpr expected<std::vector<std::byte>, decode_error> try_encode(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<std::vector<std::byte>, decode_error> try_encode(
     const T& x, const decode_limits& limits = {}) {
     std::vector<std::byte> bytes = coterie::encode(x);
     const auto back = coterie::decode<T>(bytes, limits);

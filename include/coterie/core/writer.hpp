@@ -126,11 +126,13 @@ COTERIE_DETAIL_CONSTEXPR void writer::bytes(std::span<const std::byte> bytes) {
 
 COTERIE_DETAIL_CONSTEXPR void writer::string(std::string_view text) {
     varint(text.size());
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
     if (std::is_constant_evaluated()) {
         for (const char c : text) out_->push_back(static_cast<std::byte>(c));
-    } else {
-        raw(std::as_bytes(std::span(text)));  // one copy
+        return;
     }
+#endif
+    raw(std::as_bytes(std::span(text)));  // one copy
 }
 
 COTERIE_DETAIL_CONSTEXPR void writer::varint_column(std::span<const std::uint64_t> values) {

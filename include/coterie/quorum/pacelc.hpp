@@ -174,8 +174,8 @@ public:
     }
 
     /// Returns what the system prefers during a partition.
-    [[nodiscard]] constexpr choice under_partition() const noexcept;
-    [[nodiscard]] constexpr choice otherwise() const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR choice under_partition() const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR choice otherwise() const noexcept;
 
     /// Appends the class ("PC/EC" and so on, a dash for neither), then a line for each partition and zone.
     template <class Out>
@@ -351,14 +351,14 @@ constexpr expected<pacelc, pacelc_errc> pacelc::of(consistency_level read, consi
     return judge_zones(rule_in(read), rule_in(write), *verdict == level_verdict::everywhere, net);
 }
 
-constexpr choice pacelc::under_partition() const noexcept {
+COTERIE_DETAIL_CONSTEXPR choice pacelc::under_partition() const noexcept {
     if (consistent_) return choice::consistency;
     for (const cut& c : cuts_)
         if (!c.is_available()) return choice::neither;
     return choice::other;
 }
 
-constexpr choice pacelc::otherwise() const noexcept {
+COTERIE_DETAIL_CONSTEXPR choice pacelc::otherwise() const noexcept {
     if (consistent_) return choice::consistency;
     for (const zone_latency& l : latencies_)
         if (l.read > l.nearest || l.write > l.nearest) return choice::neither;

@@ -6,6 +6,7 @@
 // With libstdc++, g++ 11 and clang 16 cannot make a std::string at compile time. They can only assume from the types of
 // the fields what a newer compiler would find. Digests follow that assumption, so that replicas from different compilers
 // agree. A stored value never does, because a wrong assumption would replace a field by the reader's default.
+// The same holds for a std::vector with _GLIBCXX_DEBUG.
 
 #include <cstddef>
 #include <optional>
@@ -96,7 +97,8 @@ template <class T>
 consteval bool is_constant_elsewhere() {
     if constexpr (makes_constant_default<T>) {
         return true;
-    } else if constexpr (makes_constant_default<std::string> ||
+    } else if constexpr ((COTERIE_DETAIL_CONSTEXPR_CONTAINERS != 0 &&
+                          makes_constant_default<std::string>) ||
                          requires { requires !T::has_constant_defaults; }) {
         return false;
     } else if constexpr (requires(const T& x) { x.coterie_fields(); }) {

@@ -30,7 +30,9 @@
 #endif
 
 // Marks a function that uses std::string or std::vector. It is constexpr where they are, which excludes libstdc++ 11.
-#if defined(__cpp_lib_constexpr_vector) && __cpp_lib_constexpr_string >= 201907L
+// Before version 14, the vector of its debug mode is not constexpr either, although the feature macro says so.
+#if defined(__cpp_lib_constexpr_vector) && __cpp_lib_constexpr_string >= 201907L && \
+    !(defined(_GLIBCXX_DEBUG) && defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 14)
 #define COTERIE_DETAIL_CONSTEXPR constexpr
 #define COTERIE_DETAIL_CONSTEXPR_CONTAINERS 1
 #else
