@@ -2,6 +2,7 @@
 
 #include <concepts>
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <ranges>
 #include <string>
@@ -10,6 +11,8 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/vector_clock.hpp>
+#include <coterie/crdt/bounded_counter.hpp>
+#include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/lww_map.hpp>
 #include <coterie/crdt/or_map.hpp>
@@ -113,3 +116,53 @@ TEST_CASE("a loop skips what was removed from an lww_map, an rw_set and a two_ph
 
 static_assert(std::same_as<coterie::crdt::or_set<int>::iterator::pointer, const int*>);
 static_assert(std::same_as<coterie::crdt::g_set<int>::iterator::pointer, const int*>);
+
+TEST_CASE("a g_counter is a range of replicas and their counts") {
+    crdt::g_counter<std::string> visits;
+    CHECK(visits.begin() == visits.end());
+    for (const char* name : {"bob", "ann", "bob"}) REQUIRE(visits.increment(name));
+    using entry = std::pair<std::string, std::uint64_t>;
+    CHECK(copy_of<entry>(visits) == std::vector<entry>{{"ann", 1}, {"bob", 2}});
+}
+
+TEST_CASE("a pn_counter lists each replica that has counted up or down once") {
+    using entry = std::pair<int, std::int64_t>;
+    // Two bits for each of three replicas say whether it increments and whether it decrements.
+    for (int choices = 0; choices < 64; ++choices) {
+        crdt::pn_counter<int> stock;
+        std::vector<entry> counts;
+        for (int replica = 0; replica < 3; ++replica) {
+            const int up = (choices >> replica) & 1;
+            const int down = ((choices >> (replica + 3)) & 1) * (replica + 1);
+            REQUIRE(stock.increment(replica, up));
+            REQUIRE(stock.decrement(replica, down));
+            CHECK(stock.value_of(replica) == up - down);
+            if (up + down != 0) counts.emplace_back(replica, up - down);
+        }
+        CHECK(copy_of<entry>(stock) == counts);
+    }
+
+    crdt::pn_counter<int> debt;
+    REQUIRE(debt.decrement(1, std::numeric_limits<std::uint64_t>::max()));
+    CHECK(debt.begin()->second == std::numeric_limits<std::int64_t>::min());
+}
+
+TEST_CASE("a counter of an or_map lists its counts") {
+    crdt::or_map<int, crdt::pn_counter<int>, int> cart;
+    REQUIRE(cart.update(2, 7, [](auto& amount) { return amount.increment(2, 5); }));
+    REQUIRE(cart.update(1, 7, [](auto& amount) { return amount.decrement(1, 3); }));
+    std::map<int, std::int64_t> counts;
+    for (const auto& [replica, count] : cart.find_or_default(7)) counts[replica] = count;
+    CHECK(counts == std::map<int, std::int64_t>{{1, -3}, {2, 5}});
+}
+
+TEST_CASE("a bounded_counter lists the quota of each replica that has had some") {
+    crdt::bounded_counter<int> seats;
+    CHECK(seats.quotas().empty());
+    REQUIRE(seats.increment(2, 10));
+    REQUIRE(seats.increment(3, 1));
+    REQUIRE(seats.transfer(2, 1, 4));
+    REQUIRE(seats.transfer(3, 1, 1));
+    REQUIRE(seats.decrement(1, 2));
+    CHECK(seats.quotas() == std::vector<std::pair<int, std::uint64_t>>{{1, 3}, {2, 6}, {3, 0}});
+}

@@ -16,10 +16,12 @@
 // Source: Balegas et al., "Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants", SRDS
 // 2015, arXiv:1503.09052.
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
@@ -105,6 +107,16 @@ public:
             if (from == r && !(to == r)) out.add(count);
         });
         return excess(in, out);
+    }
+
+    /// Returns each replica that has ever had quota with its `quota`, sorted. Complexity: that of `quota` for each.
+    [[nodiscard]] std::vector<std::pair<Replica, std::uint64_t>> quotas() const {
+        std::vector<std::pair<Replica, std::uint64_t>> all;
+        for (const move_type& m : moved_.replicas()) all.emplace_back(m.to, 0);
+        std::sort(all.begin(), all.end());
+        all.erase(std::unique(all.begin(), all.end()), all.end());
+        for (auto& [replica, left] : all) left = quota(replica);
+        return all;
     }
 
     /// Returns all that was put in less all that was taken, as far as is known here.

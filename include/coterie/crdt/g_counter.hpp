@@ -7,6 +7,7 @@
 //   auto delta = visits.increment(me, 3);      // expected<g_counter, crdt_errc>
 //   visits.merge(theirs);
 //   visits.value();
+//   for (const auto& [replica, count] : visits) ...
 //
 // Guarantees: no increment is lost or counted twice. A replica that lost its state needs a new replica id. Under the
 // old one, its new increments are taken for old ones.
@@ -14,11 +15,13 @@
 // Data Types", INRIA RR-7506, 2011, section 3.1.
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
@@ -43,8 +46,14 @@ class pn_counter;
 /// delta are logarithmic. Only a new replica may allocate. Thread safety: that of a value.
 template <causality::replica_name Replica = causality::replica_id>
 class g_counter {
+    struct cursor;
+
 public:
     using replica_type = Replica;
+    /// A read-only forward iterator. A change of the counter invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
 
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::g_counter;
@@ -70,6 +79,13 @@ public:
 
     /// Returns what one replica has counted.
     [[nodiscard]] std::uint64_t value_of(const Replica& r) const { return counts_.at(r); }
+
+    /// Iterates over the pairs of a replica and its count, in the order of the replicas.
+    [[nodiscard]] const_iterator begin() const noexcept { return const_iterator({this, 0}); }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const noexcept {
+        return const_iterator({this, counts_.size()});
+    }
 
     /// Brings all increments of another state into this one.
     void merge(const g_counter& other) {
@@ -98,6 +114,17 @@ private:
     friend struct codec<g_counter>;
     friend class pn_counter<Replica>;
     friend struct detail::counter_access;
+
+    struct cursor {
+        const g_counter* counter;
+        std::size_t at;
+
+        [[nodiscard]] std::pair<const Replica&, std::uint64_t> get() const {
+            return {counter->counts_.replicas()[at], counter->counts_.counters()[at]};
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
 
     static constexpr std::uint64_t no_bound = ~std::uint64_t{0};
 

@@ -11,13 +11,16 @@
 // Guarantees: no increment and no decrement is lost or counted twice.
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.1.3.
 
+#include <array>
 #include <cstdint>
 #include <utility>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
+#include <coterie/crdt/detail/exact_sum.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -29,8 +32,14 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// A regular type; a lattice. Complexity: as g_counter. Thread safety: that of a value.
 template <causality::replica_name Replica = causality::replica_id>
 class pn_counter {
+    struct cursor;
+
 public:
     using replica_type = Replica;
+    /// A read-only forward iterator. A change of the counter invalidates it.
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+    /// \copydoc const_iterator
+    using iterator = const_iterator;
 
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::pn_counter;
@@ -59,6 +68,21 @@ public:
     /// that does.
     [[nodiscard]] std::int64_t value() const noexcept { return difference(up_.sum(), down_.sum()); }
 
+    /// Returns the increments of one replica less its decrements, or the nearest number that fits.
+    [[nodiscard]] std::int64_t value_of(const Replica& r) const {
+        return difference(detail::sum_of(std::array{up_.value_of(r)}),
+                          detail::sum_of(std::array{down_.value_of(r)}));
+    }
+
+    /// Iterates over the pairs of a replica that has counted and its `value_of`, in the order of the replicas.
+    [[nodiscard]] const_iterator begin() const noexcept {
+        return const_iterator({this, up_.begin(), down_.begin()});
+    }
+    /// \copydoc begin
+    [[nodiscard]] const_iterator end() const noexcept {
+        return const_iterator({this, up_.end(), down_.end()});
+    }
+
     /// Brings all changes of another state into this one.
     void merge(const pn_counter& other) {
         up_.merge(other.up_);
@@ -82,6 +106,27 @@ public:
 private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
+
+    struct cursor {
+        const pn_counter* counter;
+        g_counter<Replica>::const_iterator up;
+        g_counter<Replica>::const_iterator down;
+
+        [[nodiscard]] const Replica& replica() const {
+            if (up == counter->up_.end()) return down->first;
+            if (down == counter->down_.end()) return up->first;
+            return down->first < up->first ? down->first : up->first;
+        }
+        [[nodiscard]] std::pair<const Replica&, std::int64_t> get() const {
+            return {replica(), counter->value_of(replica())};
+        }
+        void next() {
+            const Replica& current = replica();
+            if (up != counter->up_.end() && up->first == current) ++up;
+            if (down != counter->down_.end() && down->first == current) ++down;
+        }
+        bool operator==(const cursor&) const = default;
+    };
 
     [[COTERIE_DETAIL_ALWAYS_INLINE]] expected<pn_counter, crdt_errc> count(
         g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
