@@ -11,6 +11,7 @@
 #include <random>
 #include <set>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
@@ -383,3 +384,11 @@ TEST_CASE("a value in static storage is ready before any code runs") {
     CHECK(map.empty());
 }
 #endif
+
+TEST_CASE("the context of a temporary value outlives it") {
+    crdt::or_map<int, set> map;
+    REQUIRE(map.update(a, 7, [](set& names) { return names.add(a, "ann"); }));
+    const auto& events = map.find_or_default(7).context();
+    static_assert(!std::is_reference_v<decltype(map.find_or_default(7).context())>);
+    CHECK(events == map.context());
+}

@@ -88,6 +88,12 @@ auto reopened(From value) {
 }
 
 template <class To, class From>
+To reopened_value(const From& x) {
+    const auto opened = reopened<To>(x).value();
+    return *opened.value();
+}
+
+template <class To, class From>
 bool is_refused(From value) {
     const auto opened = reopened<To>(std::move(value));
     return !opened.has_value() && opened.error().code == decode_errc::invalid_value;
@@ -150,17 +156,17 @@ TEST_CASE("types whose bytes would read as another value are refused") {
 }
 
 TEST_CASE("types with one encoding open as each other") {
-    CHECK(*reopened<std::uint64_t>(7U).value().value() == 7);
-    CHECK(*reopened<std::int16_t>(-7).value().value() == -7);
+    CHECK(reopened_value<std::uint64_t>(7U) == 7);
+    CHECK(reopened_value<std::int16_t>(-7) == -7);
     CHECK(reopened<std::int16_t>(1 << 20).error().code == decode_errc::out_of_range);
-    CHECK(*reopened<std::array<int, 2>>(std::pair(1, 2)).value().value() == std::array{1, 2});
+    CHECK(reopened_value<std::array<int, 2>>(std::pair(1, 2)) == std::array{1, 2});
 }
 
 TEST_CASE("a codec of a user matches any type, unless it has a name") {
-    CHECK(*reopened<unnamed>(7U).value().value() == unnamed{7});
-    CHECK(*reopened<unsigned>(unnamed{7}).value().value() == 7);
-    CHECK(*reopened<metres>(unnamed{7}).value().value() == metres{7});
-    CHECK(*reopened<metres>(metres{7}).value().value() == metres{7});
+    CHECK(reopened_value<unnamed>(7U) == unnamed{7});
+    CHECK(reopened_value<unsigned>(unnamed{7}) == 7);
+    CHECK(reopened_value<metres>(unnamed{7}) == metres{7});
+    CHECK(reopened_value<metres>(metres{7}) == metres{7});
     CHECK(is_refused<feet>(metres{7}));
     CHECK(is_refused<int>(metres{7}));
 

@@ -21,6 +21,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/assigns_whole.hpp>
+#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -43,6 +44,7 @@ public:
     }
 
     /// The best value, or null before the first assignment.
+    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     /// The least upper bound: the better of the two.

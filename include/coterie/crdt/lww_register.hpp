@@ -30,6 +30,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/assigns_whole.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
+#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -66,10 +67,13 @@ public:
 
     /// Returns the value, or null before the first assignment. The first assignment wins over none, whatever its
     /// timestamp is.
+    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
     /// Returns the timestamp of the assignment, or null.
+    COTERIE_DETAIL_POINTS_INSIDE(timestamp, (), ())
     [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
     /// Returns the replica that made the assignment, or null.
+    COTERIE_DETAIL_POINTS_INSIDE(writer, (), ())
     [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     /// Takes the later assignment of both states.

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/core/assert.hpp>
@@ -113,6 +114,14 @@ public:
 
     /// Returns all events that this state knows.
     [[nodiscard]] const context_type& context() const noexcept { return state_.context; }
+    /// Returns the events of a temporary as a copy, since a reference would dangle.
+    template <class = void>
+    // NOLINTNEXTLINE(readability-const-return-type): `auto&` must still bind to the result
+    [[nodiscard]] const context_type context() && {
+        context_type same;
+        causality::detail::context_access::share(state_.context, same);
+        return same;
+    }
 
     /// Returns whether `b` has all changes of `a`.
     friend bool operator<=(const Derived& a, const Derived& b) { return a.state_ <= b.state_; }

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// The values that an or_map returns are copies. Code that takes a temporary one for the stored value gets a warning.
+
+#include <optional>
+#include <utility>
+
+#include <coterie/crdt/bounded_counter.hpp>
+#include <coterie/crdt/extreme_register.hpp>
+#include <coterie/crdt/flag.hpp>
+#include <coterie/crdt/g_counter.hpp>
+#include <coterie/crdt/g_set.hpp>
+#include <coterie/crdt/lww_map.hpp>
+#include <coterie/crdt/lww_register.hpp>
+#include <coterie/crdt/mv_register.hpp>
+#include <coterie/crdt/or_map.hpp>
+#include <coterie/crdt/or_set.hpp>
+#include <coterie/crdt/pn_counter.hpp>
+#include <coterie/crdt/rw_set.hpp>
+
+using namespace coterie::crdt;
+
+namespace {
+
+using point = std::pair<int, int>;
+using position = lww_register<point, int, int>;
+using positions = lww_map<point, point, int, int>;
+using counters = or_map<int, pn_counter<int>, int>;
+
+constexpr int me = 1;
+
+template <class Value>
+or_map<int, Value, int> map;
+
+}  // namespace
+
+// clang-format off
+void point_into_a_temporary() {
+    (void)map<position>.find_or_default(7).value();  // warning: keep the copy in a variable
+    (void)map<position>.find_or_default(7).timestamp();  // warning: keep the copy in a variable
+    (void)map<position>.find_or_default(7).writer();  // warning: keep the copy in a variable
+    (void)map<max_register<int>>.find_or_default(7).value();  // warning: keep the copy in a variable
+    (void)map<min_register<int>>.find_or_default(7).value();  // warning: keep the copy in a variable
+    (void)map<positions>.find_or_default(7).find({1, 2});  // warning: keep the copy in a variable
+    (void)std::as_const(map<position>).find(7).value().value();  // warning: keep the copy in a variable
+
+    std::optional<position> named = map<position>.find(7);
+    (void)named->value();
+    (void)map<pn_counter<int>>.find_or_default(7).value();
+    (void)map<mv_register<point, int>>.find_or_default(7).values();
+    (void)map<or_set<point, int>>.find_or_default(7).context();
+}
+// clang-format on
