@@ -8,10 +8,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <random>
 #include <set>
 #include <string>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
@@ -391,4 +393,39 @@ TEST_CASE("the context of a temporary value outlives it") {
     const auto& events = map.find_or_default(7).context();
     static_assert(!std::is_reference_v<decltype(map.find_or_default(7).context())>);
     CHECK(events == map.context());
+}
+
+TEST_CASE("a loop over the result of find keeps the value alive") {
+    crdt::or_map<int, set> map;
+    REQUIRE(map.update(a, 7, [](set& names) { return names.add(a, "ann"); }));
+    static_assert(std::is_same_v<decltype(*map.find(7)), set>);
+    static_assert(std::is_same_v<decltype(map.find(7).value()), set>);
+    std::string all;
+    for (const std::string& name : *map.find(7)) all += name;
+    CHECK(all == "ann");
+}
+
+TEST_CASE("the result of find works as a std::optional") {
+    crdt::or_map<int, set> map;
+    REQUIRE(map.update(a, 7, [](set& names) { return names.add(a, "ann"); }));
+    const std::optional<set> plain = map.find(7);
+    auto found = map.find(7);
+    CHECK((found == plain && plain == found && found == map.find(7) && found == *plain));
+    CHECK((found != std::nullopt && found != map.find(8) && found <= plain && plain <= found));
+    CHECK((map.find(8) == map.find(9) && map.find(8) == std::as_const(map).find(9)));
+    CHECK((std::as_const(map).find(9) == map.find(8) && map.find(8) == std::nullopt));
+    CHECK(((map.empty() ? std::nullopt : map.find(7)) == plain));
+    CHECK(((map.empty() ? std::optional<set>() : map.find(7)) == plain));
+    CHECK(((map.empty() ? plain : found) == plain));
+    CHECK(encode(found) == encode(plain));
+
+    REQUIRE(found->add(a, "bob"));
+    CHECK(found->size() == 2);
+    CHECK(map.find(7)->size() == 1);
+    found = std::nullopt;
+    found = set();
+    found = {};
+    CHECK_FALSE(found.has_value());
+    found = plain;
+    CHECK((found == plain));
 }

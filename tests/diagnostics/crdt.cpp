@@ -50,4 +50,43 @@ void point_into_a_temporary() {
     (void)map<mv_register<point, int>>.find_or_default(7).values();
     (void)map<or_set<point, int>>.find_or_default(7).context();
 }
+
+void use_the_arrow_of_a_temporary() {
+    (void)map<position>.find(7)->value();  // warning: keep the copy in a variable
+    (void)map<position>.find(7)->timestamp();  // warning: keep the copy in a variable
+    (void)map<position>.find(7)->writer();  // warning: keep the copy in a variable
+    (void)map<max_register<int>>.find(7)->value();  // warning: keep the copy in a variable
+    (void)map<min_register<int>>.find(7)->value();  // warning: keep the copy in a variable
+    (void)map<positions>.find(7)->find({1, 2});  // warning: keep the copy in a variable
+    (void)map<g_set<point>>.find(7)->begin();  // warning: keep the copy in a variable
+    map<g_counter<int>>.find(7)->increment(me).value();  // warning: or_map::update
+    map<pn_counter<int>>.find(7)->increment(me, 5).value();  // warning: or_map::update
+    map<pn_counter<int>>.find(7)->decrement(me).value();  // warning: or_map::update
+    map<bounded_counter<int>>.find(7)->transfer(me, 2, 1).value();  // warning: or_map::update
+    map<ew_flag<int>>.find(7)->enable(me).value();  // warning: or_map::update
+    (void)map<ew_flag<int>>.find(7)->disable(me);  // warning: or_map::update
+    map<mv_register<point, int>>.find(7)->assign(me, {1, 2}).value();  // warning: or_map::update
+    (void)map<mv_register<point, int>>.find(7)->clear(me);  // warning: or_map::update
+    map<or_set<point, int>>.find(7)->add(me, {1, 2}).value();  // warning: or_map::update
+    (void)map<or_set<point, int>>.find(7)->remove(me, {1, 2});  // warning: or_map::update
+    (void)map<or_set<point, int>>.find(7)->remove_observed({});  // warning: or_map::update
+    (void)map<rw_set<point, int>>.find(7)->forget_removes({});  // warning: or_map::update
+    map<counters>.find(7)->update(me, 1, [](auto&) {}).value();  // warning: or_map::update
+    (void)map<counters>.find(7)->remove(me, 1);  // warning: or_map::update
+    map<g_set<point>>.find(7)->add({1, 2});  // warning: or_map::update
+    map<two_phase_set<point>>.find(7)->remove({1, 2});  // warning: or_map::update
+    map<position>.find(7)->assign(me, 1, {1, 2});  // warning: or_map::update
+    map<max_register<int>>.find(7)->assign(1);  // warning: or_map::update
+    map<positions>.find(7)->assign(me, 1, {1, 2}, {3, 4});  // warning: or_map::update
+    map<positions>.find(7)->remove(me, 1, {1, 2});  // warning: or_map::update
+    map<pn_counter<int>>.find(7)->merge({});  // warning: or_map::update
+    map<counters>.find(7)->find(1)->increment(me).value();  // warning: or_map::update
+
+    auto named = map<pn_counter<int>>.find(7);
+    named->increment(me).value();
+    (void)map<pn_counter<int>>.find(7)->value();
+    (void)map<counters>.find(7)->find(1)->value();
+    (void)map<or_set<point, int>>.find(7)->contains({1, 2});
+    (void)map<or_set<point, int>>.find(7)->context();
+}
 // clang-format on

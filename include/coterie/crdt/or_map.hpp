@@ -44,6 +44,7 @@
 #include <coterie/crdt/detail/count_shares.hpp>
 #include <coterie/crdt/detail/counter_map_wire.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/found_value.hpp>
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/keyed_stores.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
@@ -149,14 +150,13 @@ public:
     /// either of the two changes them while both exist. A g_set, two_phase_set or lww_map with concurrent updates
     /// is merged on each call.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        const auto* const entry = this->state_.store().find_entry(key);
-        if (entry == nullptr) return std::nullopt;
-        if constexpr (detail::causal<Value>) {
-            // During an update, the context of the map is with the lent value.
-            return causal_value_of(*entry, !this->is_away());
-        } else {
-            return value_of(rows_type::read(*entry));
-        }
+        return find_as<std::optional<Value>>(key);
+    }
+    /// Returns the same in a class derived from `std::optional<Value>`, which warns of `find(key)->increment(me)`.
+    [[nodiscard]] auto find(const Key& key)
+        requires detail::library_crdt<Value>
+    {
+        return find_as<detail::found_value<Value>>(key);
     }
 
     /// Returns the value of a key, or a new value if the key is absent.
@@ -232,9 +232,22 @@ private:
         bool operator==(const cursor&) const = default;
     };
 
-    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry,
-                                                       bool with_whole_context) const {
-        std::optional<Value> found(std::in_place);
+    template <class Optional>
+    [[nodiscard]] Optional find_as(const Key& key) const {
+        const auto* const entry = this->state_.store().find_entry(key);
+        if (entry == nullptr) return std::nullopt;
+        if constexpr (detail::causal<Value>) {
+            // During an update, the context of the map is with the lent value.
+            return causal_value_of<Optional>(*entry, !this->is_away());
+        } else {
+            return value_of(rows_type::read(*entry));
+        }
+    }
+
+    template <class Optional = std::optional<Value>>
+    [[nodiscard]] Optional causal_value_of(const rows_type::entry& entry,
+                                           bool with_whole_context) const {
+        Optional found(std::in_place);
         auto& state = detail::causal_access::state(*found);
         const value_store& store = rows_type::read(entry);
         if constexpr (detail::shared_by_maps<value_store>) {

@@ -2,7 +2,7 @@
 #pragma once
 
 // An or_map returns its values as copies. A pointer into such a temporary dangles, and an update of it is lost. These
-// macros stand above a member function, and give it an overload for temporaries that warns.
+// macros warn of both. The updates of a CRDT get no overload for temporaries, since programs take their addresses.
 //
 // The released functions have no ref-qualifier. An overload may have one only if their template parameters differ.
 
@@ -12,8 +12,13 @@
     COTERIE_DETAIL_DEPRECATED( \
         "the result points into a temporary copy: keep the copy in a variable")
 
+#define COTERIE_DETAIL_LOST    \
+    COTERIE_DETAIL_DEPRECATED( \
+        "this changes only a temporary copy: call or_map::update, or name the copy")
+
 // clang-format off
-/// Marks a const function that returns a pointer into the CRDT. The overload wins because it is not const.
+/// Stands above a const function that returns a pointer into the CRDT, and adds an overload that warns. That wins for a
+/// temporary because it is not const.
 #define COTERIE_DETAIL_POINTS_INSIDE(name, parameters, arguments) \
     template <class = void>                                       \
     COTERIE_DETAIL_DANGLES auto name parameters && { return name arguments; }
