@@ -22,6 +22,8 @@
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/flag.hpp>
 #include <coterie/crdt/g_counter.hpp>
+#include <coterie/crdt/lww_map.hpp>
+#include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/mv_register.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
@@ -428,4 +430,27 @@ TEST_CASE("the result of find works as a std::optional") {
     CHECK_FALSE(found.has_value());
     found = plain;
     CHECK((found == plain));
+}
+
+TEST_CASE("a remove can uncover the overwritten value of a register, but not in an lww_map") {
+    using title = crdt::lww_register<std::string, int>;
+    crdt::or_map<int, title> here;
+    crdt::or_map<int, title> there;
+    const auto shown = [&here] {
+        const title found = here.find(7).value();
+        return *found.value();
+    };
+    REQUIRE(here.update(a, 7, [](title& name) { return name.assign(a, 1, "old"); }));
+    REQUIRE(there.update(b, 7, [](title& name) { return name.assign(b, 2, "new"); }));
+    here.merge(there);
+    CHECK(shown() == "new");
+    here.merge(there.remove(b, 7));
+    CHECK(shown() == "old");
+
+    crdt::lww_map<int, std::string, int> ours;
+    crdt::lww_map<int, std::string, int> theirs;
+    ours.assign(a, 1, 7, "old");
+    ours.merge(theirs.assign(b, 2, 7, "new"));
+    ours.merge(theirs.remove(b, 3, 7));
+    CHECK_FALSE(ours.contains(7));
 }

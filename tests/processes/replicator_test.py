@@ -110,7 +110,7 @@ class Replicator(unittest.TestCase):
 
     def test_the_manual_shows_this_program(self):
         source = (nodes.ROOT / "examples/quickstart/replicator.cpp").read_text()
-        self.assertIn(source[source.index("#include"):], (nodes.ROOT / "docs/crdt.md").read_text())
+        self.assertIn(source[source.index("#include"):], (nodes.ROOT / "docs/replicator.md").read_text())
 
 
 if __name__ == "__main__":

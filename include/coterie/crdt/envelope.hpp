@@ -69,14 +69,15 @@ template <sealable L>
 
 /// Returns the bytes of a value in the envelope of version 1 or 2, for a reader that is not yet upgraded.
 ///
-/// `open` cannot check the types of elements in such bytes, and they are not padded. Complexity: linear.
+/// `open` cannot check the types of elements in such bytes, and they are neither padded nor test-decoded.
+/// Complexity: linear.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal_without_signature(const L& value);
 
 /// Returns the value that `bytes` hold.
 ///
 /// The input may have any size. The value may take 256 MiB of memory, or 128 times the size of the input if that is
-/// more, and may nest 1,024 values deep. Pass limits for bytes that you do not trust.
+/// more, and may nest 1,024 values deep, which takes about 400 kB of stack. Pass limits for bytes that you do not trust.
 ///
 /// Errors: truncated; damaged if the checksum is wrong; invalid_value for another magic number, another type, or
 /// another type of element, key, timestamp or replica; unsupported_version; those of the value's codec. The checksum

@@ -66,7 +66,8 @@ struct store_for;
 ///
 /// A regular type; a lattice. Complexity: find, update and remove logarithmic in the number of keys, plus what the
 /// value takes. A merge is linear; for a small delta it is logarithmic for each event. The first such merge is
-/// linear, and builds an index with 32 bytes for each event. Thread safety: that of a value.
+/// linear, and builds an index with 32 bytes for each live event. An update can build it too, and copies omit it.
+/// Thread safety: that of a value.
 template <std::totally_ordered Key, lattice Value,
           causality::replica_name Replica = causality::replica_id>
 class or_map
@@ -103,6 +104,8 @@ public:
     /// replica's share of a counter does not fit 64 bits; foreign_value or reused_dot if f merges, assigns or returns
     /// a value over dots that is no current copy of this one; update_in_progress if f changes the map itself, or
     /// copies or encodes a map of values over dots.
+    /// Complexity: an lww_map is copied. A g_set or two_phase_set takes amortised O(sqrt n) while an earlier delta
+    /// exists, and is copied if the map is nested or used by anti_entropy.
     template <class F>
     expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
         expected<or_map, crdt_errc> delta;
@@ -148,7 +151,7 @@ public:
     /// A value over dots has the causal context of the map. So merge it only with values of the same key.
     /// Complexity: it shares that context with this map, and a set or map also its elements. They are copied only if
     /// either of the two changes them while both exist. A g_set, two_phase_set or lww_map with concurrent updates
-    /// is merged on each call.
+    /// is merged on each call, until the key's next update.
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
         return find_as<std::optional<Value>>(key);
     }

@@ -37,7 +37,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. Complexity: contains, add and remove as in a hash table. A merge is linear in the
 /// elements that differ, and takes a step for each 512 equal ones. Memory: the elements, 9 to 32 bytes for each in an
-/// index unless they are few, and about 120 bytes for each 512 events of a replica of which any is alive. Thread safety: that of a value.
+/// index unless they are few, and about 120 bytes for each 512 events of a replica of which any is alive. A set of
+/// strings or trivial values reserves room for deltas that are late, at most 5.4 times `sizeof(T)` for each element.
+/// Thread safety: that of a value.
 template <std::regular T, causality::replica_name Replica = causality::replica_id>
     requires keyed_hashable<T>
 class or_set
