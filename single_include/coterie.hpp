@@ -111,7 +111,8 @@
 #define COTERIE_DETAIL_SHARED_ABI v0
 #endif
 
-#if defined(__cpp_lib_constexpr_vector) && __cpp_lib_constexpr_string >= 201907L
+#if defined(__cpp_lib_constexpr_vector) && __cpp_lib_constexpr_string >= 201907L && \
+    !(defined(_GLIBCXX_DEBUG) && defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 14)
 #define COTERIE_DETAIL_CONSTEXPR constexpr
 #define COTERIE_DETAIL_CONSTEXPR_CONTAINERS 1
 #else
@@ -218,6 +219,8 @@ inline assert_handler set_assert_handler(assert_handler handler) noexcept {
 }
 
 }
+#include <ratio>
+
 #ifdef __linux__
 #include <time.h>
 #endif
@@ -1120,6 +1123,28 @@ using sys_milliseconds = std::chrono::sys_time<std::chrono::milliseconds>;
 
 using steady_time = std::chrono::time_point<std::chrono::steady_clock, std::chrono::nanoseconds>;
 
+struct no_limit_t {
+    explicit no_limit_t() = default;
+
+    template <class Rep, class Period>
+    constexpr operator std::chrono::duration<Rep, Period>() const noexcept {
+        return std::chrono::duration<Rep, Period>::max();
+    }
+
+    template <class Clock, class Duration>
+    constexpr operator std::chrono::time_point<Clock, Duration>() const noexcept {
+        return std::chrono::time_point<Clock, Duration>::max();
+    }
+
+    template <class Time>
+        requires requires { typename Time::period; }
+    friend constexpr bool operator==(const Time& t, no_limit_t) noexcept {
+        return t == Time::max();
+    }
+};
+
+inline constexpr no_limit_t no_limit{};
+
 class saturated_nanoseconds {
 public:
 
@@ -1140,6 +1165,9 @@ public:
             value_ = d;
         }
     }
+
+    constexpr saturated_nanoseconds(no_limit_t) noexcept
+        : value_(std::chrono::nanoseconds::max()) {}
 
     constexpr operator std::chrono::nanoseconds() const noexcept { return value_; }
 
@@ -1314,7 +1342,52 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 
 #endif
 
+namespace detail {
+
+template <class... Units, class Rep, class Period>
+constexpr bool is_wrapped_maximum_of(std::chrono::duration<Rep, Period> d) noexcept {
+    return ((static_cast<std::uint64_t>(Units::max().count()) *
+                 std::uint64_t{std::ratio_divide<typename Units::period, Period>::num} ==
+             static_cast<std::uint64_t>(d.count())) ||
+            ...);
 }
+
+template <class Rep, class Period>
+constexpr bool is_overflowed(std::chrono::duration<Rep, Period> d) noexcept {
+    if (d.count() >= 0) [[likely]]
+        return false;
+
+    return is_wrapped_maximum_of<std::chrono::microseconds, std::chrono::milliseconds,
+                                 std::chrono::seconds, std::chrono::minutes, std::chrono::hours,
+                                 std::chrono::days, std::chrono::weeks, std::chrono::months,
+                                 std::chrono::years>(d);
+
+}
+
+constexpr bool is_overflowed(wall_time t) noexcept { return is_overflowed(t.time_since_epoch()); }
+
+constexpr std::chrono::nanoseconds saturating_sum(std::chrono::nanoseconds a,
+                                                  std::chrono::nanoseconds b) noexcept {
+    return a > std::chrono::nanoseconds::max() - b ? std::chrono::nanoseconds::max() : a + b;
+}
+
+constexpr std::chrono::nanoseconds saturating_product(std::chrono::nanoseconds d,
+                                                      std::int64_t n) noexcept {
+    constexpr auto most = std::chrono::nanoseconds::max();
+    return n > 1 && d > most / n ? most : d * n;
+}
+
+}
+
+}
+
+#define COTERIE_DETAIL_REFUSE_OVERFLOW(field)    \
+    if (::coterie::detail::is_overflowed(field)) \
+    return #field ": expected coterie::no_limit, not the negative value that max() overflows to"
+
+#define COTERIE_DETAIL_REFUSE_NO_LIMIT(field, reason)                              \
+    if ((field) == ::coterie::no_limit || ::coterie::detail::is_overflowed(field)) \
+    return #field ": expected a finite time, not coterie::no_limit or max(), since " reason
 
 // <coterie/core/detail/environment.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -1377,6 +1450,7 @@ struct kernel_clock_options {
     std::chrono::nanoseconds additional_error{0};
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(additional_error);
         if (additional_error.count() < 0) return "additional_error: expected 0 or more";
         return nullptr;
     }
@@ -1451,6 +1525,7 @@ struct bounded_clock_options {
     std::chrono::nanoseconds cache_for = std::chrono::milliseconds(100);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(cache_for);
         if (cache_for.count() < 0) return "cache_for: expected 0 or more";
         return nullptr;
     }
@@ -3174,11 +3249,13 @@ COTERIE_DETAIL_CONSTEXPR void writer::bytes(std::span<const std::byte> bytes) {
 
 COTERIE_DETAIL_CONSTEXPR void writer::string(std::string_view text) {
     varint(text.size());
+#if COTERIE_DETAIL_CONSTEXPR_CONTAINERS
     if (std::is_constant_evaluated()) {
         for (const char c : text) out_->push_back(static_cast<std::byte>(c));
-    } else {
-        raw(std::as_bytes(std::span(text)));
+        return;
     }
+#endif
+    raw(std::as_bytes(std::span(text)));
 }
 
 COTERIE_DETAIL_CONSTEXPR void writer::varint_column(std::span<const std::uint64_t> values) {
@@ -3221,7 +3298,7 @@ constexpr void encode_to(writer& w, const T& x) {
 }
 
 template <encodable T>
-[[nodiscard]] constexpr std::vector<std::byte> encode(const T& x) {
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<std::byte> encode(const T& x) {
     std::vector<std::byte> out;
     writer w(out);
     encode_to(w, x);
@@ -3233,7 +3310,7 @@ template <encodable T>
                                                          const decode_limits& limits = {});
 
 template <encodable T>
-[[nodiscard]] constexpr expected<std::vector<std::byte>, decode_error> try_encode(
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<std::vector<std::byte>, decode_error> try_encode(
     const T& x, const decode_limits& limits = {}) {
     std::vector<std::byte> bytes = coterie::encode(x);
     const auto back = coterie::decode<T>(bytes, limits);
@@ -3775,6 +3852,22 @@ struct element_iterator : cursor_iterator<Cursor> {
 
 }
 
+// <coterie/core/detail/last_resort.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+struct converted_reference {
+
+    constexpr converted_reference(T& x) noexcept : value(x) {}
+
+    T& value;
+};
+
+template <class T>
+using last_resort = std::type_identity_t<converted_reference<T>>;
+
+}
+
 // <coterie/causality/version_vector.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -3848,8 +3941,8 @@ private:
 
 template <class T>
     requires(!T::is_totally_ordered) && std::three_way_comparable<T>
-[[nodiscard]] bool concurrent(const T& a, const T& b) {
-    return (a <=> b) == std::partial_ordering::unordered;
+[[nodiscard]] bool concurrent(const T& a, coterie::detail::last_resort<const T> b) {
+    return (a <=> b.value) == std::partial_ordering::unordered;
 }
 
 namespace detail {
@@ -4503,7 +4596,6 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
         return r.result(std::move(x));
     }
 };
-#include <ratio>
 
 // <coterie/causality/hybrid_timestamp.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -4999,6 +5091,8 @@ struct hybrid_clock_options {
         max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_offset);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
         if (max_offset.count() < 0) return "max_offset: expected 0 or more";
         if (mark_ahead.count() < 0) return "mark_ahead: expected 0 or more";
         return nullptr;
@@ -6040,6 +6134,8 @@ struct filtered_clock_options {
     std::chrono::nanoseconds patience = std::chrono::minutes(1);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_step);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(patience);
         if (max_step < std::chrono::milliseconds(1)) return "max_step: expected 1 ms or more";
         if (patience.count() < 0) return "patience: expected 0 or more";
         return nullptr;
@@ -7743,7 +7839,8 @@ public:
     [[nodiscard]] wall_clock_type wall_clock() const noexcept;
 
     void advance(saturated_nanoseconds d) const noexcept {
-        COTERIE_ASSERT(std::chrono::nanoseconds(d).count() >= 0);
+        COTERIE_ASSERT(std::chrono::nanoseconds(d).count() >= 0 &&
+                       "to go back, call step_wall_clock");
         sleep_for(d);
     }
 
@@ -8009,6 +8106,7 @@ struct anti_entropy_options {
     std::size_t max_state_bytes = std::size_t{1} << 30;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
         if (interval.count() <= 0) return "interval: expected more than 0";
         if (max_deltas == 0) return "max_deltas: expected more than 0";
         if (max_part_bytes == 0) return "max_part_bytes: expected more than 0";
@@ -8197,6 +8295,72 @@ std::optional<crdt_errc> call_change(F& f, Value& value, Take&& take) {
 }
 
 }
+#include <exception>
+
+// <coterie/core/detail/try_catch.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class Work, class Caught>
+void try_catch(Work&& work, [[maybe_unused]] Caught&& caught) {
+#ifdef __cpp_exceptions
+    try {
+        work();
+    } catch (...) {
+        caught();
+    }
+#else
+    work();
+#endif
+}
+
+template <class Work, class Caught>
+decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
+#ifdef __cpp_exceptions
+    try {
+        return work();
+    } catch (...) {
+        caught();
+        throw;
+    }
+#else
+    return work();
+#endif
+}
+
+[[nodiscard]] inline std::string current_exception_text() {
+#ifdef __cpp_exceptions
+    try {
+        throw;
+    } catch (const std::exception& e) {
+        return e.what();
+    } catch (...) {
+    }
+#endif
+    return "an exception of an unknown type";
+}
+
+}
+
+// <coterie/crdt/detail/deferred_exception.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+class deferred_exception {
+public:
+
+    template <class Work>
+    void catch_from(const Work& work) noexcept {
+        coterie::detail::try_catch(work, [this] { caught_ = std::current_exception(); });
+    }
+
+    void rethrow_if_any() const {
+        if (caught_) std::rethrow_exception(caught_);
+    }
+
+private:
+    std::exception_ptr caught_;
+};
+
+}
 
 // <coterie/crdt/detail/journal.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -8211,6 +8375,7 @@ struct journal {
     std::optional<Value> before;
 
     Value later;
+    deferred_exception failed_move;
 };
 
 template <class Derived>
@@ -8255,8 +8420,8 @@ public:
         return *this;
     }
     journaled& operator=(journaled&& other) noexcept {
-        keep_whole();
-        other.keep_whole();
+        if (needs_whole()) set_aside();
+        if (other.needs_whole()) other.prepare_to_move();
         return *this;
     }
     ~journaled() = default;
@@ -8270,7 +8435,9 @@ private:
 
     journaled() = default;
     journaled(const journaled&  ) noexcept {}
-    journaled(journaled&& other) noexcept { other.keep_whole(); }
+    journaled(journaled&& other) noexcept {
+        if (other.needs_whole()) other.prepare_to_move();
+    }
 
     void record(const Derived& delta) {
         if (journal_ == nullptr) return;
@@ -8282,9 +8449,24 @@ private:
     void record_merge(const Derived& other) {
         if (journal_ != nullptr) record(other.delta_since(static_cast<const Derived&>(*this)));
     }
+
+    [[nodiscard]] bool needs_whole() const noexcept {
+        return journal_ != nullptr && !journal_->before.has_value();
+    }
     void keep_whole() {
-        if (journal_ != nullptr && !journal_->before.has_value())
-            journal_->before.emplace(static_cast<const Derived&>(*this));
+        if (needs_whole()) journal_->before.emplace(static_cast<const Derived&>(*this));
+    }
+
+    [[gnu::noinline]] void set_aside() noexcept {
+
+        journal<Derived>* const done = std::exchange(journal_, nullptr);
+        done->before.emplace(std::move(static_cast<Derived&>(*this)));
+        journal_ = done;
+    }
+
+    [[gnu::noinline]] void prepare_to_move() noexcept {
+        journal_->failed_move.catch_from([this] { keep_whole(); });
+        if (needs_whole()) set_aside();
     }
 
     journal<Derived>* journal_ = nullptr;
@@ -8303,6 +8485,7 @@ public:
     }
 
     [[nodiscard]] expected<Value, crdt_errc> finish() {
+        journal_.failed_move.rethrow_if_any();
         if (journal_.before.has_value()) {
             journal_.later.merge(value_->delta_since(*journal_.before));
             *value_ = std::move(*journal_.before);
@@ -9340,6 +9523,15 @@ public:
         return excess(in, out);
     }
 
+    [[nodiscard]] std::vector<std::pair<Replica, std::uint64_t>> quotas() const {
+        std::vector<std::pair<Replica, std::uint64_t>> all;
+        for (const move_type& m : moved_.replicas()) all.emplace_back(m.to, 0);
+        std::sort(all.begin(), all.end());
+        all.erase(std::unique(all.begin(), all.end()), all.end());
+        for (auto& [replica, left] : all) left = quota(replica);
+        return all;
+    }
+
     [[nodiscard]] std::uint64_t value() const {
         return excess(put_in(), detail::sum_of(taken_.counters()));
     }
@@ -10059,6 +10251,19 @@ concept assigns_whole = std::is_nothrow_copy_assignable_v<T> || std::same_as<T, 
 
 }
 
+// <coterie/crdt/detail/temporary.hpp>
+#define COTERIE_DETAIL_DANGLES \
+    COTERIE_DETAIL_DEPRECATED( \
+        "the result points into a temporary copy: keep the copy in a variable")
+
+#define COTERIE_DETAIL_LOST    \
+    COTERIE_DETAIL_DEPRECATED( \
+        "this changes only a temporary copy: call or_map::update, or name the copy")
+
+#define COTERIE_DETAIL_POINTS_INSIDE(name, parameters, arguments) \
+    template <class = void>                                       \
+    COTERIE_DETAIL_DANGLES auto name parameters && { return name arguments; }
+
 // <coterie/crdt/detail/total_order.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -10214,6 +10419,7 @@ public:
         return delta;
     }
 
+    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     void merge(const Derived& other) {
@@ -10370,7 +10576,8 @@ template <class T>
 consteval bool is_constant_elsewhere() {
     if constexpr (makes_constant_default<T>) {
         return true;
-    } else if constexpr (makes_constant_default<std::string> ||
+    } else if constexpr ((COTERIE_DETAIL_CONSTEXPR_CONTAINERS != 0 &&
+                          makes_constant_default<std::string>) ||
                          requires { requires !T::has_constant_defaults; }) {
         return false;
     } else if constexpr (requires(const T& x) { x.coterie_fields(); }) {
@@ -11955,6 +12162,7 @@ public:
 
     void refuse(crdt_errc cause) noexcept { refusal_ = cause; }
     [[nodiscard]] std::optional<crdt_errc> refusal() const noexcept { return refusal_; }
+    [[nodiscard]] deferred_exception& failed_move() noexcept { return failed_move_; }
 
     void note(const dot<Replica>& event) {
         if (whole_.has_value()) return;
@@ -12039,6 +12247,7 @@ private:
     std::optional<state_type> whole_;
     const Replica* writer_;
     std::optional<crdt_errc> refusal_;
+    deferred_exception failed_move_;
 };
 
 template <class Log>
@@ -12094,14 +12303,18 @@ public:
     causal_value(const causal_value& other) : state_(other.whole()) {}
 
     causal_value(causal_value&& other) noexcept
-        : state_(other.loan_.is_lent() ? state_type(other.whole()) : std::move(other.state_)) {}
+        : state_(other.loan_.is_lent() ? other.copy_for_move() : std::move(other.state_)) {}
     causal_value& operator=(const causal_value& other) {
         if (this != &other) assign(state_type(other.whole()));
         return *this;
     }
     causal_value& operator=(causal_value&& other) noexcept {
-        if (other.loan_.is_lent()) return *this = other;
-        if (this != &other) assign(std::move(other.state_));
+        if (this == &other) return *this;
+        if (other.loan_.is_lent()) {
+            assign(other.copy_for_move());
+        } else {
+            assign(std::move(other.state_));
+        }
         return *this;
     }
     ~causal_value() = default;
@@ -12145,6 +12358,14 @@ public:
     }
 
     [[nodiscard]] const context_type& context() const noexcept { return state_.context; }
+
+    template <class = void>
+
+    [[nodiscard]] const context_type context() && {
+        context_type same;
+        causality::detail::context_access::share(state_.context, same);
+        return same;
+    }
 
     friend bool operator<=(const Derived& a, const Derived& b) { return a.state_ <= b.state_; }
     friend bool operator==(const Derived& a, const Derived& b) { return a.state_ == b.state_; }
@@ -12219,6 +12440,19 @@ protected:
     state_type state_;
 
 private:
+
+    [[nodiscard, gnu::noinline]] state_type copy_for_move() noexcept {
+        state_type copy;
+        const auto make_copy = [&] { copy = state_type(whole()); };
+        if (loan_.is_away()) {
+
+            coterie::detail::try_catch(make_copy, [this] { (void)loan_.refuses_change(); });
+        } else {
+            loan_.log()->failed_move().catch_from(make_copy);
+        }
+        return copy;
+    }
+
     void assign(state_type&& state) {
         if (loan_.refuses_change()) return;
         if (auto* const log = loan_.log()) log->keep_whole(std::move(state_));
@@ -12332,6 +12566,7 @@ public:
     }
 
     expected<Value, crdt_errc> finish(const std::optional<Value>& returned = {}) {
+        log_.failed_move().rethrow_if_any();
         auto& state = causal_access::state(*value_);
         if (log_.has_whole()) {
 
@@ -12508,8 +12743,14 @@ class pn_counter;
 
 template <causality::replica_name Replica = causality::replica_id>
 class g_counter {
+    struct cursor;
+
 public:
     using replica_type = Replica;
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::g_counter;
 
@@ -12528,6 +12769,12 @@ public:
     [[nodiscard]] std::uint64_t value() const noexcept { return sum().saturated(); }
 
     [[nodiscard]] std::uint64_t value_of(const Replica& r) const { return counts_.at(r); }
+
+    [[nodiscard]] const_iterator begin() const noexcept { return const_iterator({this, 0}); }
+
+    [[nodiscard]] const_iterator end() const noexcept {
+        return const_iterator({this, counts_.size()});
+    }
 
     void merge(const g_counter& other) {
         const std::uint64_t both = bound_ + other.bound_;
@@ -12553,6 +12800,17 @@ private:
     friend struct codec<g_counter>;
     friend class pn_counter<Replica>;
     friend struct detail::counter_access;
+
+    struct cursor {
+        const g_counter* counter;
+        std::size_t at;
+
+        [[nodiscard]] std::pair<const Replica&, std::uint64_t> get() const {
+            return {counter->counts_.replicas()[at], counter->counts_.counters()[at]};
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
 
     static constexpr std::uint64_t no_bound = ~std::uint64_t{0};
 
@@ -13037,6 +13295,7 @@ public:
             found != nullptr ? &detail::value_in(*found).timestamp : nullptr, now);
     }
 
+    COTERIE_DETAIL_POINTS_INSIDE(find, (const Key& key), (key))
     [[nodiscard]] const Value* find(const Key& key) const {
         const held_row* const found = rows_.find(key);
         return found != nullptr ? value_of(*found) : nullptr;
@@ -13267,10 +13526,13 @@ public:
         return detail::next_timestamp(timestamp(), now);
     }
 
+    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
 
+    COTERIE_DETAIL_POINTS_INSIDE(timestamp, (), ())
     [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
 
+    COTERIE_DETAIL_POINTS_INSIDE(writer, (), ())
     [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     void merge(const lww_register& other) {
@@ -13406,8 +13668,14 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <causality::replica_name Replica = causality::replica_id>
 class pn_counter {
+    struct cursor;
+
 public:
     using replica_type = Replica;
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
 
     static constexpr wire_type type_on_wire = wire_type::pn_counter;
 
@@ -13424,6 +13692,19 @@ public:
     }
 
     [[nodiscard]] std::int64_t value() const noexcept { return difference(up_.sum(), down_.sum()); }
+
+    [[nodiscard]] std::int64_t value_of(const Replica& r) const {
+        return difference(detail::sum_of(std::array{up_.value_of(r)}),
+                          detail::sum_of(std::array{down_.value_of(r)}));
+    }
+
+    [[nodiscard]] const_iterator begin() const noexcept {
+        return const_iterator({this, up_.begin(), down_.begin()});
+    }
+
+    [[nodiscard]] const_iterator end() const noexcept {
+        return const_iterator({this, up_.end(), down_.end()});
+    }
 
     void merge(const pn_counter& other) {
         up_.merge(other.up_);
@@ -13445,6 +13726,27 @@ public:
 private:
     friend struct codec<pn_counter>;
     friend struct detail::counter_access;
+
+    struct cursor {
+        const pn_counter* counter;
+        g_counter<Replica>::const_iterator up;
+        g_counter<Replica>::const_iterator down;
+
+        [[nodiscard]] const Replica& replica() const {
+            if (up == counter->up_.end()) return down->first;
+            if (down == counter->down_.end()) return up->first;
+            return down->first < up->first ? down->first : up->first;
+        }
+        [[nodiscard]] std::pair<const Replica&, std::int64_t> get() const {
+            return {replica(), counter->value_of(replica())};
+        }
+        void next() {
+            const Replica& current = replica();
+            if (up != counter->up_.end() && up->first == current) ++up;
+            if (down != counter->down_.end() && down->first == current) ++down;
+        }
+        bool operator==(const cursor&) const = default;
+    };
 
     [[COTERIE_DETAIL_ALWAYS_INLINE]] expected<pn_counter, crdt_errc> count(
         g_counter<Replica> pn_counter::* side, const Replica& r, detail::amount amount) {
@@ -13688,6 +13990,110 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
             if (!s.carried.has_value()) r.fail(decode_errc::invalid_value);
         }
         return r.result(std::move(s));
+    }
+};
+
+// <coterie/crdt/detail/found_value.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <class Value>
+concept library_crdt =
+    requires { requires is_library_template(Value::type_on_wire); } && delta_lattice<Value>;
+
+template <class Value>
+class temporary;
+
+template <template <class...> class Crdt, class... Arguments>
+class temporary<Crdt<Arguments...>> : public Crdt<Arguments...> {
+    using base = Crdt<Arguments...>;
+
+    static constexpr std::size_t count = sizeof...(Arguments);
+    template <std::size_t Index>
+    using argument = const std::tuple_element_t<Index % count, std::tuple<Arguments...>>&;
+    using element = argument<0>;
+    using mapped = argument<1>;
+    using time = argument<count - 2>;
+    using replica = argument<count - 1>;
+
+public:
+    explicit temporary(base&& copy) noexcept : base(std::move(copy)) {}
+    temporary* operator->() noexcept { return this; }
+
+    COTERIE_DETAIL_LOST auto increment(replica r, amount n = 1) { return base::increment(r, n); }
+    COTERIE_DETAIL_LOST auto decrement(replica r, amount n = 1) { return base::decrement(r, n); }
+    COTERIE_DETAIL_LOST auto transfer(replica r, replica to, amount n) { return base::transfer(r, to, n); }
+    COTERIE_DETAIL_LOST auto enable(replica r) { return base::enable(r); }
+    COTERIE_DETAIL_LOST auto disable(replica r) { return base::disable(r); }
+    COTERIE_DETAIL_LOST auto clear(replica r) { return base::clear(r); }
+    COTERIE_DETAIL_LOST auto add(element x) { return base::add(x); }
+    COTERIE_DETAIL_LOST auto add(replica r, element x) { return base::add(r, x); }
+    COTERIE_DETAIL_LOST auto remove(element x) { return base::remove(x); }
+    COTERIE_DETAIL_LOST auto remove(replica r, element x) { return base::remove(r, x); }
+    COTERIE_DETAIL_LOST auto remove(replica r, time t, element x) { return base::remove(r, t, x); }
+    COTERIE_DETAIL_LOST auto assign(element x) { return base::assign(x); }
+    COTERIE_DETAIL_LOST auto assign(replica r, element x) { return base::assign(r, x); }
+    COTERIE_DETAIL_LOST auto assign(replica r, time t, element x) { return base::assign(r, t, x); }
+    COTERIE_DETAIL_LOST auto assign(replica r, time t, element x, mapped v) { return base::assign(r, t, x, v); }
+    COTERIE_DETAIL_LOST auto update(replica r, element x, auto&& f) { return base::update(r, x, f); }
+    COTERIE_DETAIL_LOST void merge(const base& other, const auto&... retired) { base::merge(other, retired...); }
+    template <class Set = base>
+    COTERIE_DETAIL_LOST auto remove_observed(const typename Set::context_type& x) { return base::remove_observed(x); }
+    template <class Set = base>
+    COTERIE_DETAIL_LOST auto forget_removes(const causality::version_vector<typename Set::replica_type>& stable) {
+        return base::forget_removes(stable);
+    }
+
+    static constexpr bool is_register = requires(const base& x) { *x.value(); };
+    static constexpr bool is_lww_map = base::type_on_wire == wire_type::lww_map;
+
+    COTERIE_DETAIL_DANGLES auto begin() { return base::begin(); }
+    COTERIE_DETAIL_DANGLES auto timestamp() { return base::timestamp(); }
+    COTERIE_DETAIL_DANGLES auto writer() { return base::writer(); }
+    COTERIE_DETAIL_DANGLES auto value() requires is_register { return base::value(); }
+    COTERIE_DETAIL_DANGLES auto find(element key) requires is_lww_map { return base::find(key); }
+    [[nodiscard]] auto value() const { return base::value(); }
+    [[nodiscard]] auto find(element key) requires(!is_lww_map) { return base::find(key); }
+    [[nodiscard]] decltype(auto) context() { return static_cast<base&&>(*this).context(); }
+
+};
+
+template <class Value>
+class found_value : public std::optional<Value> {
+    using base = std::optional<Value>;
+
+public:
+    using base::base;
+    using base::operator*;
+    using base::value;
+
+    found_value() = default;
+
+    found_value(base other) noexcept : base(std::move(other)) {}
+
+    Value* operator->() & noexcept { return base::operator->(); }
+    const Value* operator->() const& noexcept { return base::operator->(); }
+    temporary<Value> operator->() && noexcept { return temporary<Value>(std::move(**this)); }
+
+    Value operator*() && noexcept { return std::move(**this); }
+    Value value() && { return std::move(base::value()); }
+};
+
+#define COTERIE_DETAIL_COMPARE(Left, Right) \
+    template <class V> bool operator==(const Left<V>& a, const Right<V>& b) { return a && b ? *a == *b : !a && !b; } \
+    template <class V> bool operator!=(const Left<V>& a, const Right<V>& b) { return !(a == b); } \
+    template <class V> bool operator<=(const Left<V>& a, const Right<V>& b) { return !a || (b && *a <= *b); }
+
+COTERIE_DETAIL_COMPARE(found_value, found_value)
+COTERIE_DETAIL_COMPARE(found_value, std::optional)
+COTERIE_DETAIL_COMPARE(std::optional, found_value)
+#undef COTERIE_DETAIL_COMPARE
+
+}
+
+template <coterie::encodable Value>
+struct coterie::codec<coterie::crdt::detail::found_value<Value>> : codec<std::optional<Value>> {
+    static expected<crdt::detail::found_value<Value>, decode_error> decode(reader& r) {
+        return r.result(crdt::detail::found_value<Value>(r.value<std::optional<Value>>()));
     }
 };
 
@@ -14354,14 +14760,13 @@ public:
     }
 
     [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        const auto* const entry = this->state_.store().find_entry(key);
-        if (entry == nullptr) return std::nullopt;
-        if constexpr (detail::causal<Value>) {
+        return find_as<std::optional<Value>>(key);
+    }
 
-            return causal_value_of(*entry, !this->is_away());
-        } else {
-            return value_of(rows_type::read(*entry));
-        }
+    [[nodiscard]] auto find(const Key& key)
+        requires detail::library_crdt<Value>
+    {
+        return find_as<detail::found_value<Value>>(key);
     }
 
     [[nodiscard]] Value find_or_default(const Key& key) const {
@@ -14427,9 +14832,22 @@ private:
         bool operator==(const cursor&) const = default;
     };
 
-    [[nodiscard]] std::optional<Value> causal_value_of(const rows_type::entry& entry,
-                                                       bool with_whole_context) const {
-        std::optional<Value> found(std::in_place);
+    template <class Optional>
+    [[nodiscard]] Optional find_as(const Key& key) const {
+        const auto* const entry = this->state_.store().find_entry(key);
+        if (entry == nullptr) return std::nullopt;
+        if constexpr (detail::causal<Value>) {
+
+            return causal_value_of<Optional>(*entry, !this->is_away());
+        } else {
+            return value_of(rows_type::read(*entry));
+        }
+    }
+
+    template <class Optional = std::optional<Value>>
+    [[nodiscard]] Optional causal_value_of(const rows_type::entry& entry,
+                                           bool with_whole_context) const {
+        Optional found(std::in_place);
         auto& state = detail::causal_access::state(*found);
         const value_store& store = rows_type::read(entry);
         if constexpr (detail::shared_by_maps<value_store>) {
@@ -16721,6 +17139,9 @@ struct clock_policy {
     std::chrono::nanoseconds max_wait = std::chrono::seconds(1);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(tolerance);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_borrow);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_wait);
         if (regression > on_regression::fail) return "regression: expected hold, wait or fail";
         if (exhaustion > on_exhaustion::borrow) return "exhaustion: expected wait, fail or borrow";
         return nullptr;
@@ -16884,12 +17305,11 @@ constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attemp
 // <coterie/id/detail/blob.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
-template <class T, std::size_t Size>
-concept blob =
-    !std::convertible_to<const T&, std::span<const std::byte, Size>> && requires(const T& bytes) {
-        requires sizeof(*bytes.data()) == 1;
-        { bytes.size() } -> std::convertible_to<std::size_t>;
-    };
+template <class T>
+concept blob = requires(const T& bytes) {
+    requires sizeof(*std::data(bytes)) == 1;
+    { std::size(bytes) } -> std::convertible_to<std::size_t>;
+};
 
 template <class Id, std::size_t Size>
 expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
@@ -17004,27 +17424,26 @@ constexpr bool is_in_id_word(int c) noexcept {
 
 }
 
-template <class Traits>
-std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
-                                             const detail::streamed_text& x) {
-    return out << x.text.c_str();
+template <class Stream = std::ostream>
+Stream& operator<<(coterie::detail::last_resort<Stream> out, const detail::streamed_text& x) {
+    return out.value << x.text.c_str();
 }
 
-template <std::same_as<char> Char, class Traits, class Id>
+template <class Id, class Stream = std::istream>
     requires detail::is_id<Id>
-std::basic_istream<Char, Traits>& operator>>(std::basic_istream<Char, Traits>& in, Id& x) {
-    using stream = std::basic_istream<Char, Traits>;
-    const typename stream::sentry is_ready(in);
+Stream& operator>>(coterie::detail::last_resort<Stream> stream, Id& x) {
+    Stream& in = stream.value;
+    const typename Stream::sentry is_ready(in);
     if (!is_ready) return in;
 
     std::string word;
     while (word.size() <= Id::max_text_size && detail::is_in_id_word(in.peek())) {
-        word.push_back(Traits::to_char_type(in.get()));
+        word.push_back(static_cast<char>(in.get()));
     }
     if (const auto parsed = Id::parse(word)) {
         x = *parsed;
     } else {
-        in.setstate(stream::failbit);
+        in.setstate(Stream::failbit);
     }
     return in;
 }
@@ -17583,12 +18002,12 @@ public:
 
     [[nodiscard]] static constexpr ulid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
-    template <detail::blob<16> Blob>
-    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const Blob& blob) noexcept {
-        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    template <detail::blob Blob>
+    [[nodiscard]] static expected<ulid, parse_error> from_blob(const Blob& blob) noexcept {
+        return from_blob(std::data(blob), static_cast<std::size_t>(std::size(blob)));
     }
-    [[nodiscard]] static expected<ulid, parse_error> from_bytes(const void* data,
-                                                                std::size_t size) noexcept {
+    [[nodiscard]] static expected<ulid, parse_error> from_blob(const void* data,
+                                                               std::size_t size) noexcept {
         return detail::id_of_blob<ulid, 16>(data, size);
     }
 
@@ -17675,7 +18094,8 @@ constexpr expected<ulid, parse_error> ulid::parse_lenient(std::string_view text)
     return detail::id_of<ulid>(detail::ulid_text::decode_lenient(text));
 }
 
-constexpr ulid ulid::from_bytes(std::span<const std::byte, 16> bytes) noexcept {
+constexpr ulid ulid::from_bytes(
+    std::span<const std::byte, 16> bytes) noexcept {
     return ulid(detail::bits128::from_bytes(bytes));
 }
 
@@ -18141,12 +18561,12 @@ public:
 
     [[nodiscard]] static constexpr uuid from_bytes(std::span<const std::byte, 16> bytes) noexcept;
 
-    template <detail::blob<16> Blob>
-    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const Blob& blob) noexcept {
-        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    template <detail::blob Blob>
+    [[nodiscard]] static expected<uuid, parse_error> from_blob(const Blob& blob) noexcept {
+        return from_blob(std::data(blob), static_cast<std::size_t>(std::size(blob)));
     }
-    [[nodiscard]] static expected<uuid, parse_error> from_bytes(const void* data,
-                                                                std::size_t size) noexcept {
+    [[nodiscard]] static expected<uuid, parse_error> from_blob(const void* data,
+                                                               std::size_t size) noexcept {
         return detail::id_of_blob<uuid, 16>(data, size);
     }
 
@@ -18279,7 +18699,8 @@ constexpr expected<uuid, parse_error> uuid::parse_lenient(std::string_view text)
     return detail::id_of<uuid>(detail::uuid_text::decode_lenient(text));
 }
 
-constexpr uuid uuid::from_bytes(std::span<const std::byte, 16> bytes) noexcept {
+constexpr uuid uuid::from_bytes(
+    std::span<const std::byte, 16> bytes) noexcept {
     return uuid(detail::bits128::from_bytes(bytes));
 }
 
@@ -18470,7 +18891,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 [[nodiscard]] inline expected<uuid, id_error> generate_uuid_v4();
 
 template <coterie::detail::environment Environment>
-[[nodiscard]] expected<uuid, id_error> generate_uuid_v4(const Environment& env);
+[[nodiscard]] expected<uuid, id_error> generate_uuid_v4_from(const Environment& env);
 
 inline void reseed_this_thread() noexcept;
 
@@ -18552,22 +18973,8 @@ inline expected<uuid, id_error> generate_uuid_v4() {
 }
 
 template <coterie::detail::environment Environment>
-expected<uuid, id_error> generate_uuid_v4(const Environment& env) {
+expected<uuid, id_error> generate_uuid_v4_from(const Environment& env) {
     return detail::make_uuid_v4(env);
-}
-
-template <coterie::detail::environment Environment>
-expected<ulid, id_error> generate_ulid(const Environment&) {
-    static_assert(sizeof(Environment) == 0,
-                  "write id::ulid_generator ids(env), and call ids.next()");
-    return {};
-}
-
-template <coterie::detail::environment Environment>
-expected<uuid, id_error> generate_uuid_v7(const Environment&) {
-    static_assert(sizeof(Environment) == 0,
-                  "write id::uuid_v7_generator ids(env), and call ids.next()");
-    return {};
 }
 
 inline void reseed_this_thread() noexcept {
@@ -18687,8 +19094,7 @@ public:
         return {};
     }
 
-    operator sys_milliseconds()
-        const noexcept {
+    operator sys_milliseconds() const noexcept {
         COTERIE_ASSERT(epoch_ != unset && "call epoch.set() before you use the layout");
         return epoch_;
     }
@@ -18962,12 +19368,12 @@ public:
     [[nodiscard]] static constexpr expected<snowflake, parse_error> from_bytes(
         std::span<const std::byte, 8> bytes) noexcept;
 
-    template <detail::blob<8> Blob>
-    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const Blob& blob) noexcept {
-        return from_bytes(blob.data(), static_cast<std::size_t>(blob.size()));
+    template <detail::blob Blob>
+    [[nodiscard]] static expected<snowflake, parse_error> from_blob(const Blob& blob) noexcept {
+        return from_blob(std::data(blob), static_cast<std::size_t>(std::size(blob)));
     }
-    [[nodiscard]] static expected<snowflake, parse_error> from_bytes(const void* data,
-                                                                     std::size_t size) noexcept {
+    [[nodiscard]] static expected<snowflake, parse_error> from_blob(const void* data,
+                                                                    std::size_t size) noexcept {
         return detail::id_of_blob<snowflake, 8>(data, size);
     }
 
@@ -19313,9 +19719,14 @@ namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
 struct worker_lease {
     std::uint64_t worker = 0;
-    wall_time expires = wall_time::max();
+    wall_time expires = no_limit;
 
     std::uint64_t fencing_token = 0;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(expires);
+        return nullptr;
+    }
 
     friend constexpr bool operator==(const worker_lease&, const worker_lease&) = default;
 };
@@ -19343,6 +19754,7 @@ public:
     explicit basic_renewable_lease(const worker_lease& lease) noexcept { write(slots_[0], lease); }
 
     void renew(wall_time expires) noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(worker_lease{.expires = expires});
         slot& now = slots_[version_.load(std::memory_order_relaxed) % 2];
         now.expires.store(expires.time_since_epoch().count(), std::memory_order_release);
     }
@@ -19376,6 +19788,7 @@ private:
     };
 
     static void write(slot& to, const worker_lease& lease) noexcept {
+        COTERIE_DETAIL_REQUIRE_VALID(lease);
         to.worker.store(lease.worker, std::memory_order_release);
         to.fencing_token.store(lease.fencing_token, std::memory_order_release);
         to.expires.store(lease.expires.time_since_epoch().count(), std::memory_order_release);
@@ -19526,6 +19939,8 @@ struct snowflake_options {
     std::chrono::milliseconds mark_ahead = std::chrono::seconds(1);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lease_margin);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
         if (start > sequence_start::random) return "start: expected zero, carry_over or random";
         return clock.find_bad();
     }
@@ -19857,6 +20272,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     std::uint64_t* const home = home_.acquire();
     if (home != nullptr) *home = 1;
     const worker_lease lease = lease_.current();
+    COTERIE_DETAIL_REQUIRE_VALID(lease);
     if (lease.worker > detail::ones(id_type::node_bits)) return refuse(id_errc::node_too_large);
     if (!offered_.offer(lease)) return refuse(id_errc::forked);
     if (home == nullptr) return refuse(id_errc::no_memory);
@@ -24020,7 +24436,9 @@ inline expected<plan, optimize_error> optimize(const quorum_system& system, obje
         return unexpected(optimize_error{optimize_errc::invalid_workload});
     if (within.find_bad() != nullptr)
         return unexpected(optimize_error{optimize_errc::invalid_limit});
-    return detail::optimizer(system, goal, work, within, effort).run();
+    limits finite = within;
+    if (finite.latency == no_limit) finite.latency.reset();
+    return detail::optimizer(system, goal, work, finite, effort).run();
 }
 
 }
@@ -24140,8 +24558,8 @@ public:
         return latencies_;
     }
 
-    [[nodiscard]] constexpr choice under_partition() const noexcept;
-    [[nodiscard]] constexpr choice otherwise() const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR choice under_partition() const noexcept;
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR choice otherwise() const noexcept;
 
     template <class Out>
     constexpr void append_to(Out& out) const;
@@ -24310,14 +24728,14 @@ constexpr expected<pacelc, pacelc_errc> pacelc::of(consistency_level read, consi
     return judge_zones(rule_in(read), rule_in(write), *verdict == level_verdict::everywhere, net);
 }
 
-constexpr choice pacelc::under_partition() const noexcept {
+COTERIE_DETAIL_CONSTEXPR choice pacelc::under_partition() const noexcept {
     if (consistent_) return choice::consistency;
     for (const cut& c : cuts_)
         if (!c.is_available()) return choice::neither;
     return choice::other;
 }
 
-constexpr choice pacelc::otherwise() const noexcept {
+COTERIE_DETAIL_CONSTEXPR choice pacelc::otherwise() const noexcept {
     if (consistent_) return choice::consistency;
     for (const zone_latency& l : latencies_)
         if (l.read > l.nearest || l.write > l.nearest) return choice::neither;
@@ -25278,6 +25696,7 @@ struct time_window {
     std::chrono::nanoseconds length = std::chrono::seconds(60);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(length);
         if (length < std::chrono::seconds(1)) return "length: expected at least 1 s";
         return nullptr;
     }
@@ -25526,7 +25945,8 @@ struct throttle_options {
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (!(k >= 1)) return "k: expected at least 1";
-        if (window.find_bad() != nullptr) return "window: expected a length of at least 1 s";
+        if (window.find_bad() != nullptr)
+            return "window: expected a length from 1 s to coterie::no_limit";
         return nullptr;
     }
 };
@@ -26027,8 +26447,10 @@ constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
 constexpr const char* find_bad_range(std::chrono::nanoseconds base,
                                      std::chrono::nanoseconds cap) noexcept {
     if (base.count() > 0 && base <= cap) return nullptr;
-    if (base_of(base, cap).count() <= 0) return "base: expected a backoff above 0";
-    if (cap_of(base, cap) < base_of(base, cap)) return "cap: expected a backoff of at least base";
+    if (base_of(base, cap).count() <= 0)
+        return "base: expected a backoff above 0, up to coterie::no_limit";
+    if (cap_of(base, cap) < base_of(base, cap))
+        return "cap: expected a backoff from base to coterie::no_limit";
     return nullptr;
 }
 
@@ -26066,15 +26488,16 @@ constexpr std::chrono::nanoseconds proportional_jitter::lowest(
 
 template <jitter Jitter>
 constexpr const char* constant_backoff<Jitter>::find_bad() const noexcept {
-    if (delay.count() < 0) return "delay: expected a backoff of at least 0";
+    if (delay.count() < 0) return "delay: expected a backoff from 0 to coterie::no_limit";
     return detail::find_bad_in(jitter);
 }
 
 template <jitter Jitter>
 constexpr const char* linear_backoff<Jitter>::find_bad() const noexcept {
-    if (base.count() < 0) return "base: expected a backoff of at least 0";
-    if (step.count() < 0) return "step: expected a backoff step of at least 0";
-    if (cap < base && cap != automatic) return "cap: expected a backoff of at least base";
+    if (base.count() < 0) return "base: expected a backoff from 0 to coterie::no_limit";
+    if (step.count() < 0) return "step: expected a backoff step from 0 to coterie::no_limit";
+    if (cap < base && cap != automatic)
+        return "cap: expected a backoff from base to coterie::no_limit";
     return detail::find_bad_in(jitter);
 }
 
@@ -26183,22 +26606,24 @@ struct retry_policy {
 
     std::chrono::nanoseconds min_attempt_time{};
 
-    std::chrono::nanoseconds max_retry_after_excess = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds max_retry_after_excess = no_limit;
 
     bool retry_after_resets = false;
 
     double retry_after_spread = 0.2;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_attempt_time);
 
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
             if (detail::find_bad_in(throttled) != nullptr) {
-                return "throttled: expected a valid backoff; its find_bad() names the field";
+                return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
+                       "its find_bad() names the field";
             }
         }
         if (max_retry_after_excess.count() < 0)
-            return "max_retry_after_excess: expected at least 0";
+            return "max_retry_after_excess: expected 0 to coterie::no_limit";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
         return nullptr;
     }
@@ -26547,7 +26972,6 @@ struct call_ledger {
 };
 
 }
-#include <exception>
 
 // <coterie/retry/gate_outcome.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
@@ -27099,8 +27523,11 @@ struct breaker_options {
     std::chrono::nanoseconds probe_lease = std::chrono::seconds(60);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(slow_after);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(open_for);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(probe_lease);
         if (window.find_bad() != nullptr) {
-            return "window: expected 1 to 1000000 calls, or a length of at least 1 s";
+            return "window: expected 1 to 1000000 calls, or a length from 1 s to coterie::no_limit";
         }
         if (!(0 < failure_rate && failure_rate <= 1)) {
             return "failure_rate: expected more than 0, at most 1";
@@ -27630,6 +28057,7 @@ struct dedup_options {
     std::size_t capacity = 100'000;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(remember_for);
         if (remember_for.count() <= 0) return "remember_for: expected more than 0";
         if (capacity == 0 || capacity > ~std::size_t{0} / 16) {
             return "capacity: expected more than 0, and few enough keys to reserve memory for";
@@ -27701,7 +28129,8 @@ private:
         if (now > latest_) latest_ = now;
     }
     bool has_expired(steady_time seen, steady_time now) const {
-        return seen <= now - options_.remember_for;
+        return now >= steady_time::min() + options_.remember_for &&
+               seen <= now - options_.remember_for;
     }
     bool add(const Key& key, steady_time time) {
         const auto [at, is_new] = seen_.try_emplace(key, time);
@@ -27891,7 +28320,7 @@ struct hedging_policy {
     double retry_after_spread = 0.2;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (delay.count() < 0) return "delay: expected at least 0";
+        if (delay.count() < 0) return "delay: expected 0 to coterie::no_limit";
         if (max_attempts == 0) return "max_attempts: expected at least 1";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
         return nullptr;
@@ -28279,13 +28708,10 @@ struct idempotency_options {
     std::size_t capacity = 100'000;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        constexpr std::chrono::hours longest(20 * 365 * 24);
-        if (remember_for.count() <= 0 || remember_for > longest) {
-            return "remember_for: expected more than 0, at most 20 years";
-        }
-        if (lease.count() <= 0 || lease > longest) {
-            return "lease: expected more than 0, at most 20 years";
-        }
+        COTERIE_DETAIL_REFUSE_OVERFLOW(remember_for);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lease);
+        if (remember_for.count() <= 0) return "remember_for: expected more than 0";
+        if (lease.count() <= 0) return "lease: expected more than 0";
         if (capacity == 0) return "capacity: expected more than 0";
         return nullptr;
     }
@@ -28527,7 +28953,9 @@ auto idempotency_table<Key, Result, Store>::forget(const stored_call<Key, Result
     steady_time since = call.record->since;
     if constexpr (!ledger_store<Store>) {
 
-        since = call.record->until - (call.record->result ? options_.remember_for : options_.lease);
+        const auto span = call.record->result ? options_.remember_for : options_.lease;
+        const bool is_endless = span == no_limit || call.record->until == no_limit;
+        since = is_endless ? ledger_.latest : call.record->until - span;
     } else if (since == steady_time::min()) {
 
         since = first_use_.value_or(ledger_.latest);
@@ -28883,6 +29311,7 @@ struct keyed_rate_options {
     std::chrono::nanoseconds protect_for = std::chrono::minutes(10);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(protect_for);
         if (const char* const bad = rate.find_bad()) return bad;
         if (capacity == 0 || capacity > ~std::size_t{0} / 256) {
             return "capacity: expected more than 0, and few enough keys to reserve memory for";
@@ -29333,6 +29762,7 @@ public:
         double min_per_second = 10;
 
         [[nodiscard]] constexpr const char* find_bad() const noexcept {
+            COTERIE_DETAIL_REFUSE_OVERFLOW(ttl);
             if (ttl < std::chrono::seconds(1)) return "ttl: expected at least 1 s";
             if (ratio != 0 && !(1e-6 <= ratio && ratio <= 1000)) {
                 return "ratio: expected 0, or 0.000001 to 1000";
@@ -30632,11 +31062,10 @@ std::ostream& operator<<(std::ostream& out, const T& x) {
     return out;
 }
 
-template <class Result, class T = typename Result::value_type,
-          class E = typename Result::error_type>
-    requires std::same_as<Result, expected<T, E>> &&
-             (detail::printable_value<E> || detail::printable_value<T>)
-std::ostream& operator<<(std::ostream& out, const Result& result) {
+template <class T, class E>
+    requires detail::printable_value<E> || detail::printable_value<T>
+std::ostream& operator<<(detail::last_resort<std::ostream> stream, const expected<T, E>& result) {
+    std::ostream& out = stream.value;
     detail::text_writer writer;
     if (!result.has_value()) {
         writer("error: ");
@@ -37784,6 +38213,9 @@ struct raft_options {
     std::size_t max_catch_up_bytes = std::size_t{64} << 20;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(election_timeout, "nodes store it as a promise not to vote");
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(heartbeat_interval, "it must be below election_timeout");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(hibernate_after);
         if (heartbeat_interval.count() <= 0) return "heartbeat_interval: expected more than 0";
         if (election_timeout / 2 < heartbeat_interval || election_timeout > std::chrono::hours(24))
             return "election_timeout: expected twice heartbeat_interval to a day";
@@ -40850,58 +41282,6 @@ private:
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-
-// <coterie/core/detail/try_catch.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class Work, class Caught>
-void try_catch(Work&& work, [[maybe_unused]] Caught&& caught) {
-#ifdef __cpp_exceptions
-    try {
-        work();
-    } catch (...) {
-        caught();
-    }
-#else
-    work();
-#endif
-}
-
-template <class Work, class Caught>
-decltype(auto) on_exception(Work&& work, [[maybe_unused]] Caught&& caught) {
-#ifdef __cpp_exceptions
-    try {
-        return work();
-    } catch (...) {
-        caught();
-        throw;
-    }
-#else
-    return work();
-#endif
-}
-
-[[nodiscard]] inline std::string current_exception_text() {
-#ifdef __cpp_exceptions
-    try {
-        throw;
-    } catch (const std::exception& e) {
-        return e.what();
-    } catch (...) {
-    }
-#endif
-    return "an exception of an unknown type";
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
-
 // <coterie/consensus/detail/snapshot_check.hpp>
 #if defined(__APPLE__) || (defined(__GLIBC__) && __GLIBC__ * 1000 + __GLIBC_MINOR__ >= 2034) || \
     (defined(__linux__) && !defined(__GLIBC__))
@@ -41405,6 +41785,7 @@ struct replicated_options {
     bool verifies_in_background = true;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(session_timeout);
         if (const char* const bad = raft.find_bad()) return bad;
         if (max_under_way == 0) return "max_under_way: expected more than 0";
         if (max_sessions == 0) return "max_sessions: expected more than 0";
@@ -47017,8 +47398,9 @@ struct lease_options {
     std::uint32_t max_drift_ppm = 10'000;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (ttl <= std::chrono::nanoseconds(0) || ttl > std::chrono::hours(24))
-            return "ttl: expected more than 0 and at most a day";
+        COTERIE_DETAIL_REFUSE_OVERFLOW(ttl);
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(stop_time, "it must be a part of ttl");
+        if (ttl <= std::chrono::nanoseconds(0)) return "ttl: expected more than 0";
         if (stop_time < std::chrono::nanoseconds(0) || stop_time > ttl / 3)
             return "stop_time: expected 0 to a third of ttl";
         if (max_drift_ppm >= 100'000) return "max_drift_ppm: expected less than 100000";
@@ -47030,7 +47412,7 @@ class lease {
 public:
 
     explicit constexpr lease(const lease_options& options) noexcept : options_(options) {
-        options_.ttl = std::chrono::hours(24);
+        options_.ttl = no_limit;
         COTERIE_DETAIL_REQUIRE_VALID(options_);
     }
 
@@ -47097,6 +47479,9 @@ struct client_options {
     std::string marks = "coterie/clients/";
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(patience);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(poll_patience);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (const char* bad = lease.find_bad()) return bad;
         if (servers.empty()) return "servers: expected one at least";
         if (patience.count() <= 0) return "patience: expected more than 0";
@@ -48330,9 +48715,12 @@ struct lock_options {
 
     std::string value{};
 
-    std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds wait = no_limit;
 
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(wait);
+        return nullptr;
+    }
 };
 
 [[nodiscard]] inline bool is_lock_name(std::string_view name) noexcept {
@@ -48936,6 +49324,8 @@ private:
 // <coterie/coordination/detail/worker_times.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::coordination::detail {
 
+inline constexpr std::chrono::nanoseconds longest_worker_time = std::chrono::hours(24 * 365 * 100);
+
 struct worker_times {
 
     struct span {
@@ -49031,15 +49421,15 @@ struct worker_options {
 
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);
 
-    std::chrono::nanoseconds wait = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds wait = no_limit;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-
-        constexpr std::chrono::hours most(24 * 365 * 100);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_clock_error);
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(ahead, "the worker id would never be free again");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(wait);
         if (count == 0) return "count: expected more than 0";
-        if (max_clock_error.count() < 0 || max_clock_error > most)
-            return "max_clock_error: expected 0 to 100 years";
-        if (ahead.count() <= 0 || ahead > most)
+        if (max_clock_error.count() < 0) return "max_clock_error: expected 0 or more";
+        if (ahead.count() <= 0 || ahead > detail::longest_worker_time)
             return "ahead: expected more than 0 and at most 100 years";
         return nullptr;
     }
@@ -49050,7 +49440,9 @@ namespace detail {
 class worker_task {
 public:
     worker_task(worker_options options, const wait_limit& limit, rng random)
-        : options_(std::move(options)), limit_(limit), random_(random) {}
+        : options_(std::move(options)), limit_(limit), random_(random) {
+        options_.max_clock_error = std::min(options_.max_clock_error, longest_worker_time);
+    }
 
     void advance(const task_context& c);
     void take(const session_result& r, const task_context& c);
@@ -49589,7 +49981,7 @@ COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output&
 COTERIE_DETAIL_DECL std::uint64_t client::lock_all(std::vector<std::string> names,
                                                    lock_options options, steady_time now,
                                                    output& out) {
-    if (names.empty() || !std::ranges::all_of(names, is_lock_name))
+    if (names.empty() || !std::ranges::all_of(names, is_lock_name) || options.find_bad() != nullptr)
         return answer({.what = event::failed, .error = store_errc::invalid}, out);
     const detail::wait_limit limit(options.wait, session_.options(), now);
     return begin(detail::lock_task(std::move(names), std::move(options.value), limit), now, out);
@@ -49809,6 +50201,8 @@ struct keyspace_limits {
     std::chrono::nanoseconds max_ttl = std::chrono::hours(24);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_ttl);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_ttl);
         if (max_changes == 0) return "max_changes: expected more than 0";
         if (max_request_bytes == 0) return "max_request_bytes: expected more than 0";
         if (max_answer_bytes == 0) return "max_answer_bytes: expected more than 0";
@@ -49965,6 +50359,8 @@ COTERIE_DETAIL_DECL reply keyspace::take_limits(const std::vector<condition>& va
         if (count < values.size()) value = values[count].modified;
         ++count;
     });
+
+    limits.min_ttl = std::max(limits.min_ttl, std::chrono::nanoseconds(0));
     if (count != values.size() || limits.find_bad() != nullptr)
         return answer_with(store_errc::invalid);
     adopt(limits);
@@ -50245,6 +50641,8 @@ struct server_options {
     std::chrono::nanoseconds lease_check = std::chrono::milliseconds(100);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(poll_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lease_check);
         if (const char* const bad = limits.find_bad()) return bad;
         if (max_waiting == 0) return "max_waiting: expected more than 0";
         if (poll_time.count() <= 0) return "poll_time: expected more than 0";
@@ -54206,7 +54604,11 @@ struct stability_limits {
 
     std::chrono::nanoseconds unstable_for = std::chrono::seconds(15);
 
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(quiet_for);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(unstable_for);
+        return nullptr;
+    }
 
     friend constexpr bool operator==(const stability_limits&, const stability_limits&) = default;
 };
@@ -54229,7 +54631,7 @@ enum class split_step : std::uint8_t {
 class stable_after {
 public:
     constexpr explicit stable_after(const stability_limits& limits = {}) noexcept
-        : limits_(limits) {}
+        : limits_(coterie::detail::checked(limits)) {}
 
     constexpr void changed(const cluster_view& view, steady_time now) noexcept {
         if (view.is_whole()) {
@@ -54339,6 +54741,11 @@ struct swim_options {
     std::size_t max_removed = 64;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(probe_interval, "it also paces joins and refutations");
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(probe_timeout, "it must be below probe_interval");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(gossip_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(push_pull_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(forget_after);
         if (probe_interval.count() <= 0 || probe_interval > std::chrono::hours(24))
             return "probe_interval: expected more than 0 and at most a day";
         if (probe_timeout.count() <= 0 || probe_timeout >= probe_interval)
@@ -54406,7 +54813,9 @@ struct resolver_options {
     swim_options swim{};
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(stop_after, "the surviving side waits for it");
         if (const char* const bad = swim.find_bad()) return bad;
+        if (const char* const bad = stability.find_bad()) return bad;
         if (founders == 0) return "founders: expected the number of nodes of the cluster";
 
         if (stop_after < 8 * swim.probe_timeout || stop_after > std::chrono::hours(24))
@@ -56469,6 +56878,7 @@ struct pause_detector_options {
     std::uint32_t missed_ticks = 10;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(tick_interval);
         if (tick_interval.count() <= 0) return "tick_interval: expected more than 0";
         if (missed_ticks == 0) return "missed_ticks: expected more than 0";
         return nullptr;
@@ -56789,6 +57199,9 @@ struct phi_accrual_options {
     std::chrono::nanoseconds first_interval = std::chrono::seconds(1);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_deviation);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(acceptable_pause);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(first_interval);
         if (!(threshold > 0)) return "threshold: expected more than 0";
         if (window == 0 || window > interval_window::max_limit)
             return "window: expected 1 to 65536";
@@ -60446,6 +60859,8 @@ struct read_options {
     std::chrono::nanoseconds timeout{0};
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_age);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (r == 0 && (quorum::is_serial(level) || level == quorum::consistency_level::any))
             return "level: expected neither any nor a serial level";
         if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
@@ -60468,6 +60883,7 @@ struct write_options {
     std::chrono::nanoseconds timeout{0};
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (w == 0 && quorum::is_serial(level)) return "level: expected no serial level";
         if (is_atomic && is_sloppy) return "is_sloppy: expected false with is_atomic";
         if (is_atomic && level == quorum::consistency_level::any)
@@ -60518,6 +60934,8 @@ struct coordinator_options {
     channel via = channel::datagram;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(hint_after);
         if (timeout.count() <= 0) return "timeout: expected more than 0";
         if (speculate_at >= 1000) return "speculate_at: expected less than 1000";
         if (hint_after.count() < 0) return "hint_after: expected 0 or more";
@@ -61675,6 +62093,8 @@ struct leader_follower_options {
     std::size_t snapshot_part_bytes = std::size_t{256} << 10;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(heartbeat_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(answer_timeout);
         if (mode == shipping_mode::semi_synchronous && acknowledging_followers == 0)
             return "acknowledging_followers: expected more than 0";
         if (acknowledges_at_once && mode != shipping_mode::asynchronous)
@@ -63801,6 +64221,7 @@ struct reconcile_options {
     unsigned hash_bytes = 4;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
         if (timeout.count() <= 0) return "timeout: expected more than 0";
         if (attempts == 0) return "attempts: expected more than 0";
         if (max_message == 0) return "max_message: expected more than 0";
@@ -64160,6 +64581,13 @@ struct replica_options {
     std::size_t scan_rate = std::size_t{1} << 20;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(grace);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(hint_retry);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(compare_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(compare_retry);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(sync_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(page_interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(rejoin_delay);
         if (grace.count() < 0) return "grace: expected 0 or more";
         if (max_waiting == 0) return "max_waiting: expected more than 0";
         if (hint_retry.count() <= 0) return "hint_retry: expected more than 0";
@@ -65364,6 +65792,8 @@ struct replicator_options {
         exchange{};
 
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(catch_up_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(relay_delay);
         for (const std::string& name : peers) {
             if (name.empty()) return "peers: expected no empty name";
         }
@@ -66093,8 +66523,8 @@ struct ring_manager_options {
     bool is_ring_fixed = false;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        if (interval.count() <= 0 || interval > std::chrono::hours(24))
-            return "interval: expected more than 0 and at most a day";
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
+        if (interval.count() <= 0) return "interval: expected more than 0";
         return nullptr;
     }
 };
@@ -69014,7 +69444,9 @@ inline void ring_manager::begin_round(steady_time now, output& out) {
     for (const placement::node& n : view_.now().nodes())
         send(n.name, kind::prepare, {.promised = ballot}, out);
 
-    const auto least = options_.interval * (1 << std::min(failed_rounds_++, 3U)) / 2;
+    const auto least = coterie::detail::saturating_product(options_.interval,
+                                                           1 << std::min(failed_rounds_++, 3U)) /
+                       2;
     const std::uint64_t draw = coterie::detail::mix64(ballot.proposer + ballot.round);
     const auto jitter = least / 1024 * static_cast<std::int64_t>(draw % 1024);
     next_round_ = saturating_add(now, std::max(least + jitter, std::chrono::nanoseconds(1)));
@@ -69056,7 +69488,7 @@ inline void ring_manager::on_request(const std::string& from, const message& m, 
     if (m.kind == kind::prepare) return send(from, kind::promise, vote_, out);
     send(from, kind::accepted, {.promised = vote_.promised, .accepted = vote_.accepted}, out);
 
-    plan_round(saturating_add(now, 2 * options_.interval));
+    plan_round(saturating_add(now, coterie::detail::saturating_product(options_.interval, 2)));
 }
 
 inline void ring_manager::ask_for_votes(output& out) {
@@ -69253,12 +69685,13 @@ inline void ring_manager::list_progress() {
 }
 
 inline void ring_manager::expire_progress(steady_time now) {
+    const auto silence =
+        coterie::detail::saturating_product(options_.interval, intervals_until_silent);
     for (std::size_t i = 0; i < progress_.size(); ++i) {
         node_progress& p = progress_[i];
 
         if (p.node == name_ || p.stage == change_stage::other_cluster) continue;
-        if (now >= saturating_add(reported_at_[i], intervals_until_silent * options_.interval))
-            p.stage = change_stage::no_response;
+        if (now >= saturating_add(reported_at_[i], silence)) p.stage = change_stage::no_response;
     }
 }
 
@@ -69279,7 +69712,9 @@ inline void ring_manager::note_progress(const node_progress& report, steady_time
     const std::optional<std::size_t> rank = rank_of(name_);
 
     if (rank.has_value() && count_not_ready() == 0)
-        plan_round(saturating_add(now, options_.interval / 4 * static_cast<std::int64_t>(*rank)));
+        plan_round(
+            saturating_add(now, coterie::detail::saturating_product(
+                                    options_.interval / 4, static_cast<std::int64_t>(*rank))));
 }
 
 inline std::size_t ring_manager::count_not_ready() const {
@@ -69312,9 +69747,9 @@ struct clustered_map_options {
     bool is_ring_fixed = false;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        if (const char* const bad = map.find_bad()) return bad;
         if (map.copies.compare_interval.count() <= 0)
             return "compare_interval: expected more than 0, or no node could copy its ranges";
-        if (const char* const bad = map.find_bad()) return bad;
         return members.find_bad();
     }
 };
@@ -71711,6 +72146,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 template <random_bit_generator G>
 [[nodiscard]] std::chrono::nanoseconds draw_exponential(G&& g, std::chrono::nanoseconds mean) {
     COTERIE_ASSERT(mean.count() >= 0);
+    if (mean == no_limit) return mean;
     const auto unit = static_cast<std::uint64_t>(mean.count());
     for (std::int64_t whole = 0;; ++whole) {
         const std::uint64_t first = coterie::detail::draw64(g);
@@ -71723,7 +72159,9 @@ template <random_bit_generator G>
         }
         if (!odd) continue;
         const std::uint64_t part = coterie::detail::multiply(first, unit).high;
-        return mean * whole + std::chrono::nanoseconds(static_cast<std::int64_t>(part));
+        return coterie::detail::saturating_sum(
+            coterie::detail::saturating_product(mean, whole),
+            std::chrono::nanoseconds(static_cast<std::int64_t>(part)));
     }
 }
 
@@ -71769,8 +72207,10 @@ public:
         if (spread_.count() > 0)
             d += std::chrono::nanoseconds(
                 uniform_between(g, std::int64_t{0}, static_cast<std::int64_t>(spread_.count())));
-        if (mean_beyond_.count() > 0) d += draw_exponential(g, mean_beyond_);
-        if (tail_chance_ > 0 && bernoulli(g, tail_chance_)) d += draw_exponential(g, tail_mean_);
+        if (mean_beyond_.count() > 0)
+            d = coterie::detail::saturating_sum(d, draw_exponential(g, mean_beyond_));
+        if (tail_chance_ > 0 && bernoulli(g, tail_chance_))
+            d = coterie::detail::saturating_sum(d, draw_exponential(g, tail_mean_));
         return d;
     }
 
@@ -71999,6 +72439,9 @@ struct ntp_discipline {
     drift max_slew = ppm(500);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(precision);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(step_above);
         if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
         if (precision.count() < 0) return "precision: expected 0 or more";
         if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
@@ -73026,14 +73469,16 @@ struct clock_fault_profile {
     std::size_t max_wrong = 1;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(duration, "the whole script is drawn at once");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(between);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lasting);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(min_offset);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_offset);
         if (duration > max_text_duration) return "duration: expected at most 100 hours";
-        if (between.count() < 0 || between > max_text_duration)
-            return "between: expected 0 to 100 hours";
-        if (lasting.count() < 0 || lasting > max_text_duration)
-            return "lasting: expected 0 to 100 hours";
+        if (between.count() < 0) return "between: expected 0 or more";
+        if (lasting.count() < 0) return "lasting: expected 0 or more";
         if (min_offset.count() <= 0) return "min_offset: expected more than 0";
-        if (max_offset < min_offset || max_offset > detail::max_clock_offset)
-            return "max_offset: expected min_offset to 100 years";
+        if (max_offset < min_offset) return "max_offset: expected min_offset or more";
         return nullptr;
     }
 };
@@ -73069,7 +73514,8 @@ public:
 
 private:
     void draw_before(nanoseconds end) {
-        for (; next_ < std::min(end, profile_.duration); next_ += draw_time(profile_.between))
+        for (; next_ < std::min(end, profile_.duration);
+             next_ = coterie::detail::saturating_sum(next_, draw_time(profile_.between)))
             draw_fault(next_, coterie::detail::index_below(random_, nodes_.size()));
     }
 
@@ -73109,15 +73555,15 @@ private:
     }
 
     nanoseconds draw_offset() {
-        const std::int64_t least = profile_.min_offset.count();
-        const std::int64_t most = profile_.max_offset.count();
+        const std::int64_t least = std::min(profile_.min_offset, max_clock_offset).count();
+        const std::int64_t most = std::min(profile_.max_offset, max_clock_offset).count();
         std::uint64_t doublings = 0;
         while (least << doublings <= most / 2) ++doublings;
         const std::int64_t low = least << uniform_below(random_, doublings + 1);
         const nanoseconds size(uniform_between(random_, low, std::min(2 * low, most)));
         const nanoseconds unit = size > max_text_duration ? nanoseconds(std::chrono::hours(24))
                                                           : std::chrono::milliseconds(1);
-        return std::max(size - size % unit, profile_.min_offset);
+        return std::max(size - size % unit, nanoseconds(least));
     }
 
     const clock_fault_profile& profile_;
@@ -73618,6 +74064,13 @@ struct nemesis_profile {
     bool minority_down = true;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(duration, "the whole script is drawn at once");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(calm);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(between);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lasting);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(step);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(sync);
         if (between.count() < 0) return "between: expected 0 or more";
         if (lasting.count() < 0) return "lasting: expected 0 or more";
         if (weights.drift > 0 &&
@@ -73647,7 +74100,7 @@ public:
 
     fault_script draw() {
         for (nanoseconds t = pause(profile_.between); t < profile_.duration;
-             t += pause(profile_.between))
+             t = coterie::detail::saturating_sum(t, pause(profile_.between)))
             draw_fault(t);
         sort_by_time(script_.faults);
         script_.faults.push_back({.at = whole(profile_.duration), .kind = fault_kind::calm});
@@ -73695,7 +74148,7 @@ private:
         for (const auto& kind : kinds) sum += kind.first;
         if (sum == 0) return;
         std::uint64_t choice = uniform_below(random_, sum);
-        const nanoseconds end = t + pause(profile_.lasting);
+        const nanoseconds end = coterie::detail::saturating_sum(t, pause(profile_.lasting));
         for (const auto& [weight, draw_kind] : kinds) {
             if (choice < weight) return (this->*draw_kind)(t, end);
             choice -= weight;
@@ -77632,9 +78085,11 @@ COTERIE_DETAIL_DECL void world::correct_clock(trace::node_id id, ntp_discipline 
     const auto bound = how.precision.count();
     const std::chrono::nanoseconds wrong(uniform_between(clocks_random_, -bound, bound));
     const std::chrono::nanoseconds ahead =
-        detail::clamped_sum(n.wall_now().time_since_epoch(), wrong - wall_now().time_since_epoch());
+        detail::clamped_sum(n.wall_now().time_since_epoch(),
+                            detail::clamped_sum(wrong, -wall_now().time_since_epoch()));
     if (!n.clock_.frozen()) n.clock_.correct(now(), ahead, how);
     n.arm();
+    if (how.interval == no_limit) return;
     after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
 }
 
@@ -77902,7 +78357,7 @@ void network<Message>::launch(trace::node_id from, trace::node_id to, trace::mes
                        std::chrono::nanoseconds(static_cast<std::int64_t>(seconds * 1e9));
         arrival = p.busy_until;
     }
-    arrival += profile.delay.draw(random_);
+    arrival = saturating_add(arrival, profile.delay.draw(random_));
     if (profile.in_order) {
         pipe& p = pipes_[{from, to}];
         arrival = p.last_arrival = std::max(p.last_arrival, arrival);
@@ -77917,7 +78372,7 @@ void network<Message>::launch_in_stream(flight f, link_profile profile) {
     steady_time& last = pipes_[{f.from, f.to}].last_arrival;
     const double failure = profile.loss + profile.corruption;
     for (int tries = 0; tries < most_resends && failure > 0 && bernoulli(random_, failure); ++tries)
-        last = std::max(last, world_->now()) + resend_time;
+        last = saturating_add(std::max(last, world_->now()), resend_time);
     profile.in_order = true;
     launch(f.from, f.to, f.number, std::move(f.message), profile);
 }
