@@ -69444,9 +69444,8 @@ inline void ring_manager::begin_round(steady_time now, output& out) {
     for (const placement::node& n : view_.now().nodes())
         send(n.name, kind::prepare, {.promised = ballot}, out);
 
-    const auto least = coterie::detail::saturating_product(options_.interval,
-                                                           1 << std::min(failed_rounds_++, 3U)) /
-                       2;
+    const int factor = 1 << std::min(failed_rounds_++, 3U);
+    const auto least = coterie::detail::saturating_product(options_.interval, factor) / 2;
     const std::uint64_t draw = coterie::detail::mix64(ballot.proposer + ballot.round);
     const auto jitter = least / 1024 * static_cast<std::int64_t>(draw % 1024);
     next_round_ = saturating_add(now, std::max(least + jitter, std::chrono::nanoseconds(1)));

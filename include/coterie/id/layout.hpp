@@ -89,8 +89,7 @@ public:
     }
 
     /// Returns the epoch. Requires: it was set.
-    // NOLINTNEXTLINE(google-explicit-constructor): it stands for a constant
-    operator sys_milliseconds() const noexcept {
+    operator sys_milliseconds() const noexcept {  // NOLINT(google-explicit-constructor)
         COTERIE_ASSERT(epoch_ != unset && "call epoch.set() before you use the layout");
         return epoch_;
     }
