@@ -105,6 +105,7 @@ struct owned_environment {
 }  // namespace detail
 
 // The destructor carries the warning, because compilers ignore a deprecated class when they deduce its arguments.
+// It has a body, so that it is always called.
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random, budget Budget,
           observer Observer>
     requires(!sleeper_fits<Sleeper, Clock&>)
@@ -118,8 +119,7 @@ struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
     COTERIE_DETAIL_DEPRECATED(
         "A manual clock stands still during a real sleep, so no deadline comes. Use "
         "coterie::test_environment, or manual_sleeper.")
-    constexpr ~retry_environment() {
-    }  // NOLINT(modernize-use-equals-default): a trivial one would not warn
+    constexpr ~retry_environment() {}  // NOLINT(modernize-use-equals-default)
 };
 
 #if COTERIE_DETAIL_AGGREGATE_GUIDES
