@@ -21,8 +21,8 @@ constexpr causality::replica_id right_replica{1, 0};
 constexpr causality::replica_id wrong_replica{2, 0};
 
 causality::hybrid_timestamp stamp_in(int year) {
-    const manual_clock clock(std::chrono::sys_days(std::chrono::year(year) / 1 / 1));
-    return causality::hybrid_logical_clock({}, clock).now().value();
+    manual_clock clock(std::chrono::sys_days(std::chrono::year(year) / 1 / 1));
+    return causality::hybrid_logical_clock<manual_clock&>({}, clock).now().value();
 }
 
 }  // namespace

@@ -868,8 +868,9 @@ TEST_CASE("a new lease comes with its own mark") {
     CHECK(first.stores() == 1);
     CHECK(second.stores() == 1);
     // A mark that lies beyond the layout's time is the end of it.
-    REQUIRE(of_worker_2.store(some_ms + 64ms).has_value());
-    CHECK(ids.adopt(static_lease(3), of_worker_2) ==
+    memory_mark of_worker_3;
+    REQUIRE(of_worker_3.store(some_ms + 64ms).has_value());
+    CHECK(ids.adopt(static_lease(3), std::move(of_worker_3)) ==
           coterie::unexpected(id_error{id_errc::time_exhausted}));
     CHECK(ids.next() == coterie::unexpected(id_error{id_errc::time_exhausted}));
 }

@@ -130,7 +130,7 @@ TEST_CASE("a new generator follows one that ran ahead of the clock, as its polic
         const auto now =
             std::chrono::time_point_cast<std::chrono::milliseconds>(system_clock::now());
         REQUIRE(mark.store(now + ahead).has_value());
-        return snowflake_generator<layout, system_clock, static_lease, memory_mark>(
+        return snowflake_generator<layout, system_clock, static_lease, memory_mark&>(
                    static_lease(3), {.clock = policy}, {}, mark)
             .next();
     };
