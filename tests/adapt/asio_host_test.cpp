@@ -318,8 +318,7 @@ TEST_CASE("an option that makes no sense is named, with what was expected") {
     CHECK(error_of({.name = "a", .seeds = {"host:"}}) == asio_host_errc::bad_option);
     CHECK(error_of({.name = "a", .max_queue = 10}) == asio_host_errc::bad_option);
     CHECK(error_of({.name = "a", .silence = 0s}) == asio_host_errc::bad_option);
-    CHECK(error_of({.name = "a", .silence = std::chrono::nanoseconds::max()}) ==
-          asio_host_errc::bad_option);
+    CHECK(error_of({.name = "a", .silence = -1s}) == asio_host_errc::bad_option);
     constexpr std::uint64_t too_much = std::uint64_t{1} << 60;
     CHECK(error_of({.name = "a", .log = {.segment_bytes = too_much}}) ==
           asio_host_errc::bad_option);
