@@ -19898,7 +19898,7 @@ consteval std::uint64_t layout_number() {
     }
 
     add(unit_ms<Layout>);
-    add(latest_epoch_ms<Layout>());
+    if constexpr (has_constant_epoch<Layout>) add(Layout::epoch.time_since_epoch().count());
     for (const auto& f : Layout::fields) {
         add(f.bits);
         add(f.role);
@@ -26926,8 +26926,7 @@ struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
     COTERIE_DETAIL_DEPRECATED(
         "A manual clock stands still during a real sleep, so no deadline comes. Use "
         "coterie::test_environment, or manual_sleeper.")
-    constexpr ~retry_environment() {
-    }
+    constexpr ~retry_environment() {}
 };
 
 #if COTERIE_DETAIL_AGGREGATE_GUIDES

@@ -51,7 +51,7 @@ consteval std::uint64_t layout_number() {
     }
     // Types in unnamed namespaces may have the same name.
     add(unit_ms<Layout>);
-    add(latest_epoch_ms<Layout>());
+    if constexpr (has_constant_epoch<Layout>) add(Layout::epoch.time_since_epoch().count());
     for (const auto& f : Layout::fields) {
         add(f.bits);
         add(f.role);
