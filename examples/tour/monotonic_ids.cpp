@@ -55,7 +55,7 @@ private:
 struct id_machine {
     manual_clock clock;
     tour_entropy entropy;
-    memory_mark mark{};
+    memory_mark mark;
 };
 
 /// The generators of one process.
@@ -96,7 +96,8 @@ std::string describe_order(const std::vector<Id>& ids,
 
 report monotonic_ids(const run_options& options) {
     id_machine machine{.clock = manual_clock(start_time(options.live)),
-                       .entropy = tour_entropy(options.live)};
+                       .entropy = tour_entropy(options.live),
+                       .mark = {}};
     std::vector<std::string_view> events;
     std::vector<id::snowflake<id::layouts::twitter>> snowflakes;
     std::vector<id::ulid> ulids;

@@ -376,6 +376,7 @@ TEST_CASE("the adapters back off in the time of a test environment") {
         statuses.push_back(second.value());
     };
     net::io_context io;
+    // NOLINTNEXTLINE(misc-include-cleaner): the check asks for an internal header of Asio.
     net::co_spawn(io, both(), [](const std::exception_ptr&) {});
     io.run();
     statuses.push_back(
