@@ -227,7 +227,7 @@ public:
     template <coterie::detail::environment_with<Clock> Environment>
     explicit bounded_clock(const Environment& env, const bounded_clock_options& options = {},
                            Source source = Source(clock_error_bound{
-                               .status = clock_status::synchronised})) noexcept
+                               clock_status::synchronised})) noexcept
         : bounded_clock(options, env.wall_clock(), std::forward<Source>(source), env) {}
 
     /// Returns the interval that the true time is in.
