@@ -47,6 +47,9 @@
 #if !defined(COTERIE_WITHOUT_ADAPT)
 #include <coterie/adapt/print.hpp>
 #endif
+#if !defined(COTERIE_WITHOUT_ADAPT)
+#include <coterie/adapt/with_retry.hpp>
+#endif
 #if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
 #include <coterie/adapt/retry_on.hpp>
 #endif
@@ -26269,6 +26272,64 @@ enum class stop_reason : std::uint8_t {
 
 }
 
+// <coterie/retry/gate_outcome.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
+
+enum class gate_kind : std::uint8_t {
+    breaker,
+    throttle,
+    rate,
+    concurrency
+};
+
+inline constexpr gate_kind refused_by_deadline{4};
+
+[[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
+    if (k == refused_by_deadline) return "deadline";
+    switch (k) {
+        case gate_kind::breaker: return "circuit breaker";
+        case gate_kind::throttle: return "throttle";
+        case gate_kind::rate: return "rate limit";
+        case gate_kind::concurrency: return "concurrency limit";
+    }
+    return "not a gate";
+}
+
+enum class gate_outcome : std::uint8_t {
+    answered,
+    failed,
+    overloaded,
+    nothing,
+};
+
+template <class G>
+concept gate = requires(const G& g, steady_time now, rng& random) {
+    { G::kind } -> std::convertible_to<gate_kind>;
+    g.leave(*g.try_enter(now, random), now, gate_outcome::answered);
+};
+
+template <class E>
+struct gate_error {
+    std::optional<E> error;
+    gate_kind refused_by{};
+
+    friend bool operator==(const gate_error&, const gate_error&) = default;
+};
+
+[[nodiscard]] constexpr gate_outcome outcome_of(error_class e) noexcept {
+    switch (e) {
+        case error_class::transient: return gate_outcome::failed;
+        case error_class::throttled:
+        case error_class::ambiguous: return gate_outcome::overloaded;
+        case error_class::permanent: return gate_outcome::answered;
+        case error_class::refused:
+        case error_class::cancelled: break;
+    }
+    return gate_outcome::nothing;
+}
+
+}
+
 // <coterie/retry/backoff.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
@@ -26332,10 +26393,21 @@ private:
     double low_to_high_;
 };
 
+namespace detail {
+
+struct backoff_origin {
+    bool is_inherited = false;
+
+    friend constexpr bool operator==(backoff_origin, backoff_origin) noexcept { return true; }
+};
+
+}
+
 template <jitter Jitter = no_jitter>
 struct constant_backoff {
     std::chrono::nanoseconds delay{};
     [[no_unique_address]] Jitter jitter{};
+    detail::backoff_origin origin{};
 
     struct state_type {
         friend bool operator==(const state_type&, const state_type&) = default;
@@ -26354,6 +26426,7 @@ struct linear_backoff {
     std::chrono::nanoseconds step{};
     std::chrono::nanoseconds cap = automatic;
     [[no_unique_address]] Jitter jitter{};
+    detail::backoff_origin origin{};
 
     struct state_type {
         double steps = 0;
@@ -26375,6 +26448,7 @@ struct exponential_backoff {
     std::chrono::nanoseconds cap = automatic;
     double multiplier = 2;
     [[no_unique_address]] Jitter jitter{};
+    detail::backoff_origin origin{};
 
     struct state_type {
         double growth = 1;
@@ -26406,6 +26480,7 @@ struct decorrelated_jitter {
     std::chrono::nanoseconds base = automatic;
     std::chrono::nanoseconds cap = automatic;
     clamp_order clamp = clamp_order::before_draw;
+    detail::backoff_origin origin{};
 
     struct state_type {
         std::chrono::nanoseconds previous{};
@@ -26590,15 +26665,57 @@ constexpr std::chrono::nanoseconds draw_spread(std::chrono::nanoseconds range,
 
 }
 
-// <coterie/retry/retry_state.hpp>
+// <coterie/retry/retry_policy.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
+
+inline constexpr std::uint32_t unlimited_attempts = std::numeric_limits<std::uint32_t>::max();
+
+namespace detail {
+
+template <class Backoff>
+concept has_origin = std::same_as<decltype(Backoff::origin), backoff_origin>;
+
+template <class Backoff>
+constexpr Backoff inherit(Backoff backoff) {
+    if constexpr (has_origin<Backoff>) backoff.origin.is_inherited = true;
+    return backoff;
+}
+
+template <class Backoff>
+concept comparable_copy = std::copy_constructible<Backoff> && std::equality_comparable<Backoff>;
+
+struct not_kept {
+    explicit constexpr not_kept(const auto&) noexcept {}
+};
+
+template <class Backoff>
+using kept_backoff = std::conditional_t<comparable_copy<Backoff>, Backoff, not_kept>;
+
+template <class Policy>
+constexpr bool follows_backoff(const Policy& policy) {
+    using backoff = decltype(policy.backoff);
+
+    if constexpr (requires {
+                      policy.throttled.find_bad();
+                      policy.throttled == backoff{};
+                  }) {
+        if (policy.throttled == backoff{}) return true;
+    }
+    if constexpr (has_origin<backoff>) {
+        if (!policy.throttled.origin.is_inherited) return false;
+    }
+    if constexpr (comparable_copy<backoff>) return policy.throttled == policy.initial_backoff;
+    return false;
+}
+
+}
 
 template <backoff_policy Backoff = exponential_backoff<>>
 struct retry_policy {
 
     Backoff backoff{};
 
-    Backoff throttled = backoff;
+    Backoff throttled = detail::inherit(backoff);
 
     std::uint32_t max_attempts = 4;
 
@@ -26612,12 +26729,20 @@ struct retry_policy {
 
     double retry_after_spread = 0.2;
 
+    std::chrono::nanoseconds total_time = no_limit;
+
+    std::chrono::nanoseconds max_retry_after = std::chrono::hours(1);
+
+    std::chrono::nanoseconds healthy_after = automatic;
+
+    detail::kept_backoff<Backoff> initial_backoff = detail::kept_backoff<Backoff>(backoff);
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(min_attempt_time);
 
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
-            if (detail::find_bad_in(throttled) != nullptr) {
+            if (detail::find_bad_in(throttled) != nullptr && !detail::follows_backoff(*this)) {
                 return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
                        "its find_bad() names the field";
             }
@@ -26625,6 +26750,10 @@ struct retry_policy {
         if (max_retry_after_excess.count() < 0)
             return "max_retry_after_excess: expected 0 to coterie::no_limit";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        if (total_time.count() < 0) return "total_time: expected 0 to coterie::no_limit";
+        if (max_retry_after.count() < 0) return "max_retry_after: expected 0 to coterie::no_limit";
+        if (healthy_after.count() <= 0 && healthy_after != automatic)
+            return "healthy_after: expected above 0, up to coterie::no_limit";
         return nullptr;
     }
 };
@@ -26632,6 +26761,11 @@ struct retry_policy {
 #if COTERIE_DETAIL_AGGREGATE_GUIDES
 retry_policy(...) -> retry_policy<>;
 #endif
+
+}
+
+// <coterie/retry/retry_state.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 inline constexpr std::chrono::nanoseconds no_retry{-1};
 
@@ -26683,18 +26817,6 @@ namespace detail {
 inline constinit no_budget endless_budget;
 inline constinit no_observer nobody;
 
-template <class Backoff>
-constexpr const Backoff& backoff_for(const retry_policy<Backoff>& policy, error_class e) {
-    if (e != error_class::throttled) return policy.backoff;
-    if constexpr (requires {
-                      policy.throttled.find_bad();
-                      policy.throttled == Backoff{};
-                  }) {
-        if (policy.throttled == Backoff{}) return policy.backoff;
-    }
-    return policy.throttled;
-}
-
 }
 
 template <backoff_policy Backoff, budget Budget = no_budget, observer Observer = no_observer>
@@ -26704,8 +26826,14 @@ public:
     explicit constexpr retry_state(const retry_policy<Backoff>& policy, steady_time now,
                                    deadline until = {}, Budget& budget = detail::endless_budget,
                                    Observer& observer = detail::nobody)
-        : policy_(&policy), budget_(&budget), observer_(&observer), deadline_(until) {
+        : policy_(&policy),
+          budget_(&budget),
+          observer_(&observer),
+          deadline_(until),
+          attempt_at_(now) {
         COTERIE_DETAIL_REQUIRE_VALID(policy);
+        if (policy.total_time != no_limit)
+            deadline_ = until.or_earlier(deadline::in(policy.total_time, now));
         budget_->on_call(now);
     }
 
@@ -26738,11 +26866,16 @@ public:
 
     [[nodiscard]] constexpr deadline until() const noexcept { return deadline_; }
 
+    [[nodiscard]] constexpr std::chrono::nanoseconds remaining() const noexcept {
+        return deadline_.remaining(attempt_at_);
+    }
+
 private:
     constexpr std::optional<stop_reason> reason_to_stop(
         error_class e, std::optional<std::chrono::nanoseconds> retry_after) const;
+    constexpr bool was_healthy(steady_time now) const noexcept;
     template <class G>
-    constexpr std::chrono::nanoseconds next_delay(
+    constexpr expected<std::chrono::nanoseconds, stop_reason> next_delay(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G& random);
     constexpr unexpected<stop_reason> stop(error_class e, stop_reason reason);
@@ -26763,6 +26896,7 @@ private:
     Budget* budget_;
     Observer* observer_;
     deadline deadline_;
+    steady_time attempt_at_;
     [[no_unique_address]] Backoff::state_type backoff_{};
     std::uint32_t attempts_ = 1;
     error_class cause_{};
@@ -26780,12 +26914,16 @@ constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observ
     if (e == error_class::refused) tell_unsent(now);
     if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
 
+    if (was_healthy(now)) backoff_ = {};
     const auto delay = next_delay(now, e, retry_after, random);
-    const auto at = saturating_add(now, delay);
+    if (!delay.has_value()) return stop(e, delay.error());
+    const auto at = saturating_add(now, *delay);
     if (!deadline_.allows(at, policy_->min_attempt_time)) return stop(e, stop_reason::deadline);
     if (!budget_->try_retry(now, e, attempts_)) return stop(e, stop_reason::budget);
-    observer_->on_retry(attempts_, e, delay);
-    ++attempts_;
+    observer_->on_retry(attempts_, e, *delay);
+
+    if (attempts_ < unlimited_attempts - 1) ++attempts_;
+    attempt_at_ = at;
     cause_ = e;
     return at;
 }
@@ -26803,11 +26941,25 @@ constexpr std::optional<stop_reason> retry_state<Backoff, Budget, Observer>::rea
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
+constexpr bool retry_state<Backoff, Budget, Observer>::was_healthy(steady_time now) const noexcept {
+    auto period = policy_->healthy_after;
+    if (period == automatic) {
+
+        if (policy_->max_attempts != unlimited_attempts) return false;
+        period = std::chrono::minutes(1);
+    }
+    return now >= saturating_add(attempt_at_, period);
+}
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
 template <class G>
-constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_delay(
+constexpr expected<std::chrono::nanoseconds, stop_reason>
+retry_state<Backoff, Budget, Observer>::next_delay(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G& random) {
-    const auto drawn = detail::backoff_for(*policy_, e).next(backoff_, random);
+    const bool has_own_backoff = e == error_class::throttled && !detail::follows_backoff(*policy_);
+    const Backoff& backoff = has_own_backoff ? policy_->throttled : policy_->backoff;
+    const auto drawn = backoff.next(backoff_, random);
     if (!retry_after) return drawn;
     if (policy_->retry_after_resets) backoff_ = {};
     const auto limited = [&](std::chrono::nanoseconds wait) {
@@ -26821,12 +26973,16 @@ constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_
         limited(*retry_after + detail::spread_of(*retry_after, policy_->retry_after_spread));
     auto slack = deadline_.remaining(saturating_add(now, earliest));
     if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
+
+    if (earliest > drawn && earliest > policy_->max_retry_after && slack.count() > 0)
+        return unexpected(stop_reason::pushback);
     return earliest + detail::draw_spread(latest - earliest, slack, random);
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
 constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
     steady_time now, bool is_time, error_class e) {
+    attempt_at_ = now;
     if (is_time && deadline_.allows(now, policy_->min_attempt_time)) return now;
     tell_unsent(now);
     end();
@@ -26850,6 +27006,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 struct attempt {
     std::uint32_t number;
     deadline until;
+
+    std::chrono::nanoseconds remaining = no_limit;
 };
 
 struct failure {
@@ -26885,7 +27043,27 @@ struct retry_error {
 
     bool may_be_done = false;
 
-    friend bool operator==(const retry_error&, const retry_error&) = default;
+    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
+
+    friend constexpr bool operator==(const retry_error& a, const retry_error& b)
+        requires requires { a.error == b.error; }
+    {
+        return a.error == b.error && a.reason == b.reason && a.attempts == b.attempts &&
+               a.may_be_done == b.may_be_done;
+    }
+};
+
+struct call_report {
+
+    std::uint32_t attempts = 0;
+
+    std::optional<stop_reason> reason = std::nullopt;
+
+    bool may_be_done = false;
+
+    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
+
+    std::optional<gate_kind> refused_by = std::nullopt;
 };
 
 template <monotonic_clock Clock, class Sleeper, random_bit_generator Random,
@@ -26896,6 +27074,8 @@ struct retry_environment {
     Random& random;
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
+
+    call_report* report = nullptr;
 };
 
 namespace detail {
@@ -26922,6 +27102,7 @@ struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
     Random& random;
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
+    call_report* report = nullptr;
 
     COTERIE_DETAIL_DEPRECATED(
         "A manual clock stands still during a real sleep, so no deadline comes. Use "
@@ -26969,64 +27150,6 @@ struct call_ledger {
 
     friend constexpr bool operator==(const call_ledger&, const call_ledger&) = default;
 };
-
-}
-
-// <coterie/retry/gate_outcome.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::retry {
-
-enum class gate_kind : std::uint8_t {
-    breaker,
-    throttle,
-    rate,
-    concurrency
-};
-
-inline constexpr gate_kind refused_by_deadline{4};
-
-[[nodiscard]] constexpr const char* describe(gate_kind k) noexcept {
-    if (k == refused_by_deadline) return "deadline";
-    switch (k) {
-        case gate_kind::breaker: return "circuit breaker";
-        case gate_kind::throttle: return "throttle";
-        case gate_kind::rate: return "rate limit";
-        case gate_kind::concurrency: return "concurrency limit";
-    }
-    return "not a gate";
-}
-
-enum class gate_outcome : std::uint8_t {
-    answered,
-    failed,
-    overloaded,
-    nothing,
-};
-
-template <class G>
-concept gate = requires(const G& g, steady_time now, rng& random) {
-    { G::kind } -> std::convertible_to<gate_kind>;
-    g.leave(*g.try_enter(now, random), now, gate_outcome::answered);
-};
-
-template <class E>
-struct gate_error {
-    std::optional<E> error;
-    gate_kind refused_by{};
-
-    friend bool operator==(const gate_error&, const gate_error&) = default;
-};
-
-[[nodiscard]] constexpr gate_outcome outcome_of(error_class e) noexcept {
-    switch (e) {
-        case error_class::transient: return gate_outcome::failed;
-        case error_class::throttled:
-        case error_class::ambiguous: return gate_outcome::overloaded;
-        case error_class::permanent: return gate_outcome::answered;
-        case error_class::refused:
-        case error_class::cancelled: break;
-    }
-    return gate_outcome::nothing;
-}
 
 }
 
@@ -27139,6 +27262,7 @@ public:
     call_state& operator=(const call_state&) = delete;
 
     constexpr ~call_state() {
+        if (call_report* const report = wanted_report()) write(*report);
         if constexpr (watches_destruction) {
             if (!has_ended()) end_unfinished();
         }
@@ -27157,7 +27281,7 @@ public:
     }
 
     [[nodiscard]] constexpr attempt current() const noexcept {
-        return {retries_.attempts(), retries_.until()};
+        return {retries_.attempts(), retries_.until(), retries_.remaining()};
     }
 
     constexpr void on_success() {
@@ -27175,6 +27299,7 @@ public:
         if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
+        retry_after_ = f.retry_after;
         end_attempt(now, f);
         if (!has_ended()) failed.delay = retry_at_ - now;
         detail::error_hook<E>::tell(here_.observer, error, failed);
@@ -27209,6 +27334,10 @@ public:
         return is_outcome_unknown_ || retries_.may_be_done();
     }
 
+    [[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> retry_after() const noexcept {
+        return retry_after_;
+    }
+
 private:
     static constexpr bool has_gates = detail::passage<Gates>::has_gates;
     static constexpr bool has_hook =
@@ -27220,25 +27349,49 @@ private:
     }
 
     constexpr void count_exceptions() noexcept {
-        if constexpr (watches_destruction) exceptions_before_ = std::uncaught_exceptions();
+        if (watches_destruction || wanted_report() != nullptr)
+            exceptions_before_ = std::uncaught_exceptions();
+    }
+
+    [[nodiscard]] bool has_thrown() const noexcept {
+        return std::uncaught_exceptions() > exceptions_before_;
+    }
+
+    [[nodiscard]] stop_reason unfinished_reason() const noexcept {
+        return has_thrown() ? stop_reason::permanent_error : stop_reason::cancelled;
+    }
+
+    [[nodiscard]] constexpr std::uint32_t attempts_begun() const noexcept {
+        return retries_.attempts() - (!has_ended() && is_waiting() ? 1 : 0);
+    }
+
+    [[nodiscard]] constexpr call_report* wanted_report() const noexcept {
+        if constexpr (requires { here_.report; }) return here_.report;
+        return nullptr;
+    }
+
+    void write(call_report& report) const noexcept {
+
+        report.attempts = attempts_begun() - (refused_by_ ? 1 : 0);
+        report.reason = has_ended() ? reason_ : unfinished_reason();
+        const bool was_cut_off =
+            has_ended() ? last_class_ == error_class::cancelled : !is_waiting();
+        report.may_be_done = may_be_done() || was_cut_off;
+        report.retry_after = retry_after_;
+        report.refused_by = refused_by();
     }
 
     void end_unfinished() {
-        const bool has_thrown = std::uncaught_exceptions() > exceptions_before_;
-        [[maybe_unused]] const std::uint32_t attempts =
-            retries_.attempts() - (is_waiting() ? 1 : 0);
+        [[maybe_unused]] const std::uint32_t attempts = attempts_begun();
         if (!is_in_flight_) {
 
             gates_.leave(here_.clock.now(), gate_outcome::nothing);
-        } else if (has_thrown) {
+        } else if (has_thrown()) {
             gates_.leave(here_.clock.now(), gate_outcome::failed);
         } else {
             leave_gates(here_.clock.now(), error_class::cancelled);
         }
-        if constexpr (has_hook) {
-            here_.observer.on_destroyed(
-                attempts, has_thrown ? stop_reason::permanent_error : stop_reason::cancelled);
-        }
+        if constexpr (has_hook) here_.observer.on_destroyed(attempts, unfinished_reason());
     }
 
     constexpr bool keep_reason(const expected<steady_time, stop_reason>& next) noexcept {
@@ -27285,6 +27438,7 @@ private:
     detail::passage<Gates> gates_;
     error_class last_class_ = error_class::refused;
     steady_time retry_at_;
+    std::optional<std::chrono::nanoseconds> retry_after_;
     std::optional<stop_reason> reason_;
     std::optional<gate_kind> refused_by_;
     int exceptions_before_ = 0;
@@ -27830,6 +27984,326 @@ void basic_circuit_breaker<Window, Sharing, Changes>::release(const breaker_perm
 
 }
 
+// <coterie/retry/retry_after.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
+
+template <class Duration>
+[[nodiscard]] constexpr std::chrono::nanoseconds retry_after_at(
+    std::chrono::sys_time<Duration> date, wall_time now) noexcept;
+
+[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
+    std::string_view text, wall_time now) noexcept;
+
+[[nodiscard]] constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(
+    std::string_view text, wall_time now) noexcept;
+
+namespace detail {
+
+class http_date_reader {
+public:
+    explicit constexpr http_date_reader(std::string_view text) noexcept : text_(text) {}
+
+    constexpr expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
+
+private:
+    static constexpr std::array<std::string_view, 7> days{
+        "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"};
+    static constexpr std::array<std::string_view, 12> months{
+        "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+
+    struct date {
+        int year = 0;
+        unsigned month = 0, day = 0;
+        std::size_t day_at = 0;
+    };
+
+    constexpr bool skip(std::string_view expected) noexcept {
+        if (!text_.substr(at_).starts_with(expected)) return false;
+        at_ += expected.size();
+        return true;
+    }
+    constexpr void expect(std::string_view expected) noexcept {
+        if (skip(expected)) return;
+        while (at_ < text_.size() && text_[at_] == expected.front()) {
+            ++at_;
+            expected.remove_prefix(1);
+        }
+        fail_here();
+    }
+    constexpr void fail(parse_errc code, std::size_t position) noexcept {
+        if (!has_failed_) error_ = {code, position};
+        has_failed_ = true;
+    }
+    constexpr void fail_here() noexcept {
+        const bool is_cut_off = at_ >= text_.size();
+        fail(is_cut_off ? parse_errc::wrong_length : parse_errc::invalid_character, at_);
+    }
+    constexpr unsigned digits(int count) noexcept;
+    constexpr unsigned below(unsigned limit) noexcept;
+    constexpr unsigned month() noexcept;
+    constexpr date fixed_or_850(bool is_850) noexcept;
+    constexpr std::chrono::seconds time_of_day() noexcept;
+    constexpr std::chrono::sys_seconds whole(const date& d, std::chrono::seconds time) noexcept;
+
+    static constexpr bool is_later_in_year(const date& d, std::chrono::seconds time,
+                                           wall_time now) noexcept;
+    static constexpr int full_year(const date& d, std::chrono::seconds time,
+                                   wall_time now) noexcept;
+
+    std::string_view text_;
+    std::size_t at_ = 0;
+    bool has_failed_ = false;
+    parse_error error_{};
+};
+
+constexpr unsigned http_date_reader::digits(int count) noexcept {
+    unsigned value = 0;
+    for (int i = 0; i < count; ++i, ++at_) {
+        const char c = at_ < text_.size() ? text_[at_] : '\0';
+        if (c < '0' || c > '9') return fail_here(), 0;
+        value = value * 10 + static_cast<unsigned>(c - '0');
+    }
+    return value;
+}
+
+constexpr unsigned http_date_reader::below(unsigned limit) noexcept {
+    const std::size_t from = at_;
+    const unsigned value = digits(2);
+    if (value >= limit) fail(parse_errc::out_of_range, from);
+    return value;
+}
+
+constexpr unsigned http_date_reader::month() noexcept {
+    for (unsigned m = 0; m < months.size(); ++m)
+        if (skip(months[m])) return m + 1;
+    return fail_here(), 0;
+}
+
+constexpr http_date_reader::date http_date_reader::fixed_or_850(bool is_850) noexcept {
+    const std::string_view separator = is_850 ? "-" : " ";
+    expect(", ");
+    date d{.day_at = at_};
+    d.day = digits(2);
+    expect(separator);
+    d.month = month();
+    expect(separator);
+    d.year = static_cast<int>(digits(is_850 ? 2 : 4));
+    expect(" ");
+    return d;
+}
+
+constexpr std::chrono::seconds http_date_reader::time_of_day() noexcept {
+    const unsigned hour = below(24);
+    expect(":");
+    const unsigned minute = below(60);
+    expect(":");
+    const bool may_leap = hour == 23 && minute == 59;
+    const unsigned second = below(may_leap ? 61 : 60);
+    return std::chrono::hours(hour) + std::chrono::minutes(minute) + std::chrono::seconds(second);
+}
+
+constexpr std::chrono::sys_seconds http_date_reader::whole(const date& d,
+                                                           std::chrono::seconds time) noexcept {
+    const std::chrono::year_month_day day{std::chrono::year(d.year), std::chrono::month(d.month),
+                                          std::chrono::day(d.day)};
+    if (!day.ok()) return fail(parse_errc::out_of_range, d.day_at), std::chrono::sys_seconds{};
+    return std::chrono::sys_days(day) + time;
+}
+
+constexpr bool http_date_reader::is_later_in_year(const date& d, std::chrono::seconds time,
+                                                  wall_time now) noexcept {
+
+    const auto today = std::chrono::floor<std::chrono::days>(now);
+    const std::chrono::year_month_day n(today);
+    const std::chrono::month_day day{std::chrono::month(d.month), std::chrono::day(d.day)};
+    const std::chrono::month_day present{n.month(), n.day()};
+    return day > present || (day == present && time > now - today);
+}
+
+constexpr int http_date_reader::full_year(const date& d, std::chrono::seconds time,
+                                          wall_time now) noexcept {
+    const int present{
+        std::chrono::year_month_day(std::chrono::floor<std::chrono::days>(now)).year()};
+    const int latest = present + 50;
+    const int year = latest - (latest - d.year) % 100;
+    return year == latest && is_later_in_year(d, time, now) ? year - 100 : year;
+}
+
+constexpr expected<std::chrono::sys_seconds, parse_error> http_date_reader::read(
+    wall_time now) noexcept {
+    bool is_long = false, is_day = false;
+    for (const std::string_view name : days) {
+        if (is_day) break;
+        is_long = skip(name);
+        is_day = is_long || skip(name.substr(0, 3));
+    }
+    if (!is_day) fail_here();
+    date d;
+    std::chrono::seconds time{};
+    if (is_long || !skip(" ")) {
+        d = fixed_or_850(is_long);
+        time = time_of_day();
+        expect(" GMT");
+        if (is_long) d.year = full_year(d, time, now);
+    } else {
+        d.month = month();
+        expect(" ");
+        d.day_at = at_;
+        d.day = skip(" ") ? digits(1) : digits(2);
+        expect(" ");
+        time = time_of_day();
+        expect(" ");
+        d.year = static_cast<int>(digits(4));
+    }
+    if (at_ < text_.size()) fail_here();
+    const auto result = has_failed_ ? std::chrono::sys_seconds{} : whole(d, time);
+    if (has_failed_) return unexpected(error_);
+    return result;
+}
+
+}
+
+template <class Duration>
+constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration> date,
+                                                  wall_time now) noexcept {
+    using std::chrono::nanoseconds, std::chrono::seconds;
+    constexpr auto most = std::chrono::duration_cast<seconds>(nanoseconds::max());
+
+    const std::chrono::sys_seconds from = std::chrono::floor<seconds>(now);
+    const std::chrono::sys_seconds to = std::chrono::floor<seconds>(date);
+
+    if (to < from) return {};
+
+    if (to.time_since_epoch() > 2 * most || to - from >= most) return nanoseconds::max();
+    const nanoseconds left = nanoseconds(to - from) + (date - to) - (now - from);
+    return left.count() > 0 ? left : nanoseconds::zero();
+}
+
+constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
+    std::string_view text, wall_time now) noexcept {
+    constexpr std::string_view blank = " \t\r\n\f\v";
+    const std::size_t first = text.find_first_not_of(blank);
+    if (first == std::string_view::npos) {
+        return unexpected(parse_error{parse_errc::wrong_length, text.size()});
+    }
+    const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
+    if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
+        auto date = parse_http_date(value, now);
+        if (date) return retry_after_at(*date, now);
+        date.error().position += first;
+        return unexpected(date.error());
+    }
+    constexpr auto most_seconds =
+        std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
+    if (value == ".") return unexpected(parse_error{parse_errc::wrong_length, first + 1});
+    const std::size_t point = value.find('.');
+    std::int64_t seconds = 0, fraction = 0, unit = 1'000'000'000;
+    bool has_rest = false;
+    for (std::size_t i = 0; i < value.size(); ++i) {
+        if (i == point) continue;
+        const char c = value[i];
+        if (c < '0' || c > '9') {
+            return unexpected(parse_error{parse_errc::invalid_character, first + i});
+        }
+        if (i > point) {
+            unit /= 10;
+            fraction += unit * (c - '0');
+            if (unit == 0 && c != '0') has_rest = true;
+        } else if (seconds <= most_seconds) {
+            seconds = seconds * 10 + (c - '0');
+        }
+    }
+    constexpr auto longest = std::chrono::nanoseconds::max();
+    const std::chrono::nanoseconds part(fraction + (has_rest ? 1 : 0));
+    if (seconds > most_seconds || part > longest - std::chrono::seconds(seconds)) return longest;
+    return std::chrono::seconds(seconds) + part;
+}
+
+constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(std::string_view text,
+                                                                          wall_time now) noexcept {
+    return detail::http_date_reader(text).read(now);
+}
+
+}
+
+// <coterie/retry/classify.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
+
+[[nodiscard]] inline std::chrono::nanoseconds parse_grpc_pushback(std::string_view text) noexcept {
+    std::int32_t count = 0;
+    const char* const first = text.data();
+    const auto [end, error] = std::from_chars(first, first + text.size(), count);
+    if (error != std::errc() || end != first + text.size() || count < 0) return no_retry;
+    return std::chrono::milliseconds(count);
+}
+
+[[nodiscard]] constexpr failure classify_grpc_code(
+    int code, std::optional<std::chrono::nanoseconds> pushback = std::nullopt) noexcept {
+    switch (code) {
+        case 1: return {error_class::cancelled, pushback};
+        case 3:
+        case 5:
+        case 6:
+        case 7:
+        case 9:
+        case 10:
+        case 11:
+        case 12:
+        case 16:
+            return {error_class::permanent, pushback};
+        case 8:
+        case 14:
+            if (pushback && pushback->count() >= 0) return {error_class::throttled, pushback};
+            [[fallthrough]];
+        default: return {error_class::ambiguous, pushback};
+    }
+}
+
+[[nodiscard]] constexpr bool is_idempotent_method(std::string_view method) noexcept {
+    return method == "GET" || method == "HEAD" || method == "OPTIONS" || method == "TRACE" ||
+           method == "PUT" || method == "DELETE";
+}
+
+[[nodiscard]] constexpr failure classify_http_status(int status, std::string_view retry_after,
+                                                     wall_time now) noexcept {
+    const auto parsed = parse_retry_after(retry_after, now);
+    const auto wait = parsed.has_value() ? std::optional(*parsed) : std::nullopt;
+    switch (status) {
+        case 408: return {error_class::ambiguous, wait};
+        case 413: return {wait ? error_class::throttled : error_class::permanent, wait};
+        case 425: return {error_class::transient, wait};
+        case 429: return {error_class::throttled, wait};
+
+        case 503: return {wait ? error_class::throttled : error_class::ambiguous, wait};
+        case 501:
+        case 505:
+        case 511: return {error_class::permanent, wait};
+        default: return {status >= 500 ? error_class::ambiguous : error_class::permanent, wait};
+    }
+}
+
+[[nodiscard]] inline error_class classify_error_code(const std::error_code& error) noexcept {
+    using enum std::errc;
+    const auto is_one_of = [&](auto... conditions) { return ((error == conditions) || ...); };
+    if (is_one_of(operation_canceled)) return error_class::cancelled;
+
+    if (is_one_of(connection_refused, address_in_use, address_not_available,
+                  device_or_resource_busy, text_file_busy, no_lock_available, too_many_files_open,
+                  too_many_files_open_in_system))
+        return error_class::transient;
+    if (is_one_of(invalid_argument, argument_list_too_long, argument_out_of_domain,
+                  result_out_of_range, bad_address, bad_file_descriptor, not_a_socket, message_size,
+                  permission_denied, operation_not_permitted, read_only_file_system, not_supported,
+                  operation_not_supported, function_not_supported, protocol_not_supported,
+                  address_family_not_supported, no_such_file_or_directory, no_such_device,
+                  no_such_process, file_exists, filename_too_long, is_a_directory, not_a_directory,
+                  directory_not_empty, cross_device_link, too_many_symbolic_link_levels))
+        return error_class::permanent;
+    return error_class::ambiguous;
+}
+
+}
+
 // <coterie/retry/concurrency_budget.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
@@ -28318,10 +28792,13 @@ struct hedging_policy {
 
     double retry_after_spread = 0.2;
 
+    std::chrono::nanoseconds max_retry_after = std::chrono::hours(1);
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (delay.count() < 0) return "delay: expected 0 to coterie::no_limit";
         if (max_attempts == 0) return "max_attempts: expected at least 1";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        if (max_retry_after.count() < 0) return "max_retry_after: expected 0 to coterie::no_limit";
         return nullptr;
     }
 };
@@ -28479,7 +28956,8 @@ bool hedge_state::on_failure(steady_time now, error_class e,
     } else if (!is_retryable(e)) {
         stop();
         return false;
-    } else if (retry_after && retry_after->count() < 0) {
+    } else if (retry_after &&
+               (retry_after->count() < 0 || *retry_after > policy_.max_retry_after)) {
         stop();
     } else if (may_send_) {
         const auto asked = retry_after.value_or(std::chrono::nanoseconds::zero());
@@ -29445,7 +29923,7 @@ constexpr To succeeded(Result& result) {
 template <class Failed>
 constexpr unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
     return unexpected(retry_error<Failed>{std::move(last), *call.reason(), call.current().number,
-                                          call.may_be_done()});
+                                          call.may_be_done(), call.retry_after()});
 }
 
 template <class Failed>
@@ -29979,245 +30457,72 @@ private:
 
 }
 
-// <coterie/retry/retry_after.hpp>
+// <coterie/retry/result_traits.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
-template <class Duration>
-[[nodiscard]] constexpr std::chrono::nanoseconds retry_after_at(
-    std::chrono::sys_time<Duration> date, wall_time now) noexcept;
-
-[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
-    std::string_view text, wall_time now) noexcept;
-
-[[nodiscard]] constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(
-    std::string_view text, wall_time now) noexcept;
+template <class Result>
+struct result_traits {};
 
 namespace detail {
 
-class http_date_reader {
-public:
-    explicit constexpr http_date_reader(std::string_view text) noexcept : text_(text) {}
+template <class Result>
+concept known_result = requires(const Result& r) { result_traits<Result>::is_ok(r); };
 
-    constexpr expected<std::chrono::sys_seconds, parse_error> read(wall_time now) noexcept;
+template <class Result>
+concept refusable = requires { result_traits<Result>::refused(refused_by_deadline); };
 
-private:
-    static constexpr std::array<std::string_view, 7> days{
-        "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"};
-    static constexpr std::array<std::string_view, 12> months{
-        "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+template <class Error>
+concept classified = requires(const Error& e) { result_traits<Error>::classify(e); };
 
-    struct date {
-        int year = 0;
-        unsigned month = 0, day = 0;
-        std::size_t day_at = 0;
-    };
+inline std::string refusal_text(gate_kind by) {
+    return std::string("no attempt was made: refused by the ") + describe(by);
+}
 
-    constexpr bool skip(std::string_view expected) noexcept {
-        if (!text_.substr(at_).starts_with(expected)) return false;
-        at_ += expected.size();
-        return true;
+}
+
+template <>
+struct result_traits<std::errc> {
+    static bool is_ok(std::errc e) noexcept { return e == std::errc(); }
+    static failure classify(std::errc e) noexcept {
+        return classify_error_code(std::make_error_code(e));
     }
-    constexpr void expect(std::string_view expected) noexcept {
-        if (skip(expected)) return;
-        while (at_ < text_.size() && text_[at_] == expected.front()) {
-            ++at_;
-            expected.remove_prefix(1);
-        }
-        fail_here();
+    static std::errc refused(gate_kind by) noexcept {
+        return by == refused_by_deadline ? std::errc::timed_out
+                                         : std::errc::device_or_resource_busy;
     }
-    constexpr void fail(parse_errc code, std::size_t position) noexcept {
-        if (!has_failed_) error_ = {code, position};
-        has_failed_ = true;
-    }
-    constexpr void fail_here() noexcept {
-        const bool is_cut_off = at_ >= text_.size();
-        fail(is_cut_off ? parse_errc::wrong_length : parse_errc::invalid_character, at_);
-    }
-    constexpr unsigned digits(int count) noexcept;
-    constexpr unsigned below(unsigned limit) noexcept;
-    constexpr unsigned month() noexcept;
-    constexpr date fixed_or_850(bool is_850) noexcept;
-    constexpr std::chrono::seconds time_of_day() noexcept;
-    constexpr std::chrono::sys_seconds whole(const date& d, std::chrono::seconds time) noexcept;
-
-    static constexpr bool is_later_in_year(const date& d, std::chrono::seconds time,
-                                           wall_time now) noexcept;
-    static constexpr int full_year(const date& d, std::chrono::seconds time,
-                                   wall_time now) noexcept;
-
-    std::string_view text_;
-    std::size_t at_ = 0;
-    bool has_failed_ = false;
-    parse_error error_{};
 };
 
-constexpr unsigned http_date_reader::digits(int count) noexcept {
-    unsigned value = 0;
-    for (int i = 0; i < count; ++i, ++at_) {
-        const char c = at_ < text_.size() ? text_[at_] : '\0';
-        if (c < '0' || c > '9') return fail_here(), 0;
-        value = value * 10 + static_cast<unsigned>(c - '0');
+template <>
+struct result_traits<std::error_code> {
+    static bool is_ok(const std::error_code& e) noexcept { return !e; }
+    static failure classify(const std::error_code& e) noexcept { return classify_error_code(e); }
+    static std::error_code refused(gate_kind by) noexcept {
+        return std::make_error_code(result_traits<std::errc>::refused(by));
     }
-    return value;
-}
+};
 
-constexpr unsigned http_date_reader::below(unsigned limit) noexcept {
-    const std::size_t from = at_;
-    const unsigned value = digits(2);
-    if (value >= limit) fail(parse_errc::out_of_range, from);
-    return value;
-}
+template <class T>
+    requires(!detail::classified<T>)
+struct result_traits<std::optional<T>> {
+    static bool is_ok(const std::optional<T>& r) noexcept { return r.has_value(); }
+    static failure classify(const std::optional<T>&) noexcept { return error_class::transient; }
+    static std::optional<T> refused(gate_kind) noexcept { return std::nullopt; }
+};
 
-constexpr unsigned http_date_reader::month() noexcept {
-    for (unsigned m = 0; m < months.size(); ++m)
-        if (skip(months[m])) return m + 1;
-    return fail_here(), 0;
-}
-
-constexpr http_date_reader::date http_date_reader::fixed_or_850(bool is_850) noexcept {
-    const std::string_view separator = is_850 ? "-" : " ";
-    expect(", ");
-    date d{.day_at = at_};
-    d.day = digits(2);
-    expect(separator);
-    d.month = month();
-    expect(separator);
-    d.year = static_cast<int>(digits(is_850 ? 2 : 4));
-    expect(" ");
-    return d;
-}
-
-constexpr std::chrono::seconds http_date_reader::time_of_day() noexcept {
-    const unsigned hour = below(24);
-    expect(":");
-    const unsigned minute = below(60);
-    expect(":");
-    const bool may_leap = hour == 23 && minute == 59;
-    const unsigned second = below(may_leap ? 61 : 60);
-    return std::chrono::hours(hour) + std::chrono::minutes(minute) + std::chrono::seconds(second);
-}
-
-constexpr std::chrono::sys_seconds http_date_reader::whole(const date& d,
-                                                           std::chrono::seconds time) noexcept {
-    const std::chrono::year_month_day day{std::chrono::year(d.year), std::chrono::month(d.month),
-                                          std::chrono::day(d.day)};
-    if (!day.ok()) return fail(parse_errc::out_of_range, d.day_at), std::chrono::sys_seconds{};
-    return std::chrono::sys_days(day) + time;
-}
-
-constexpr bool http_date_reader::is_later_in_year(const date& d, std::chrono::seconds time,
-                                                  wall_time now) noexcept {
-
-    const auto today = std::chrono::floor<std::chrono::days>(now);
-    const std::chrono::year_month_day n(today);
-    const std::chrono::month_day day{std::chrono::month(d.month), std::chrono::day(d.day)};
-    const std::chrono::month_day present{n.month(), n.day()};
-    return day > present || (day == present && time > now - today);
-}
-
-constexpr int http_date_reader::full_year(const date& d, std::chrono::seconds time,
-                                          wall_time now) noexcept {
-    const int present{
-        std::chrono::year_month_day(std::chrono::floor<std::chrono::days>(now)).year()};
-    const int latest = present + 50;
-    const int year = latest - (latest - d.year) % 100;
-    return year == latest && is_later_in_year(d, time, now) ? year - 100 : year;
-}
-
-constexpr expected<std::chrono::sys_seconds, parse_error> http_date_reader::read(
-    wall_time now) noexcept {
-    bool is_long = false, is_day = false;
-    for (const std::string_view name : days) {
-        if (is_day) break;
-        is_long = skip(name);
-        is_day = is_long || skip(name.substr(0, 3));
-    }
-    if (!is_day) fail_here();
-    date d;
-    std::chrono::seconds time{};
-    if (is_long || !skip(" ")) {
-        d = fixed_or_850(is_long);
-        time = time_of_day();
-        expect(" GMT");
-        if (is_long) d.year = full_year(d, time, now);
-    } else {
-        d.month = month();
-        expect(" ");
-        d.day_at = at_;
-        d.day = skip(" ") ? digits(1) : digits(2);
-        expect(" ");
-        time = time_of_day();
-        expect(" ");
-        d.year = static_cast<int>(digits(4));
-    }
-    if (at_ < text_.size()) fail_here();
-    const auto result = has_failed_ ? std::chrono::sys_seconds{} : whole(d, time);
-    if (has_failed_) return unexpected(error_);
-    return result;
-}
-
-}
-
-template <class Duration>
-constexpr std::chrono::nanoseconds retry_after_at(std::chrono::sys_time<Duration> date,
-                                                  wall_time now) noexcept {
-    using std::chrono::nanoseconds, std::chrono::seconds;
-    constexpr auto most = std::chrono::duration_cast<seconds>(nanoseconds::max());
-
-    const std::chrono::sys_seconds from = std::chrono::floor<seconds>(now);
-    const std::chrono::sys_seconds to = std::chrono::floor<seconds>(date);
-
-    if (to < from) return {};
-
-    if (to.time_since_epoch() > 2 * most || to - from >= most) return nanoseconds::max();
-    const nanoseconds left = nanoseconds(to - from) + (date - to) - (now - from);
-    return left.count() > 0 ? left : nanoseconds::zero();
-}
-
-constexpr expected<std::chrono::nanoseconds, parse_error> parse_retry_after(
-    std::string_view text, wall_time now) noexcept {
-    constexpr std::string_view blank = " \t\r\n\f\v";
-    const std::size_t first = text.find_first_not_of(blank);
-    if (first == std::string_view::npos) {
-        return unexpected(parse_error{parse_errc::wrong_length, text.size()});
-    }
-    const std::string_view value = text.substr(first, text.find_last_not_of(blank) - first + 1);
-    if ((value.front() < '0' || value.front() > '9') && value.front() != '.') {
-        auto date = parse_http_date(value, now);
-        if (date) return retry_after_at(*date, now);
-        date.error().position += first;
-        return unexpected(date.error());
-    }
-    constexpr auto most_seconds =
-        std::chrono::duration_cast<std::chrono::seconds>(std::chrono::nanoseconds::max()).count();
-    if (value == ".") return unexpected(parse_error{parse_errc::wrong_length, first + 1});
-    const std::size_t point = value.find('.');
-    std::int64_t seconds = 0, fraction = 0, unit = 1'000'000'000;
-    bool has_rest = false;
-    for (std::size_t i = 0; i < value.size(); ++i) {
-        if (i == point) continue;
-        const char c = value[i];
-        if (c < '0' || c > '9') {
-            return unexpected(parse_error{parse_errc::invalid_character, first + i});
-        }
-        if (i > point) {
-            unit /= 10;
-            fraction += unit * (c - '0');
-            if (unit == 0 && c != '0') has_rest = true;
-        } else if (seconds <= most_seconds) {
-            seconds = seconds * 10 + (c - '0');
+template <class T, class E>
+struct result_traits<expected<T, E>> {
+    static bool is_ok(const expected<T, E>& r) noexcept { return r.has_value(); }
+    static const E& error(const expected<T, E>& r) noexcept { return r.error(); }
+    static expected<T, E> refused([[maybe_unused]] gate_kind by)
+        requires detail::refusable<E> || std::default_initializable<E>
+    {
+        if constexpr (detail::refusable<E>) {
+            return expected<T, E>(unexpect, result_traits<E>::refused(by));
+        } else {
+            return expected<T, E>(unexpect);
         }
     }
-    constexpr auto longest = std::chrono::nanoseconds::max();
-    const std::chrono::nanoseconds part(fraction + (has_rest ? 1 : 0));
-    if (seconds > most_seconds || part > longest - std::chrono::seconds(seconds)) return longest;
-    return std::chrono::seconds(seconds) + part;
-}
-
-constexpr expected<std::chrono::sys_seconds, parse_error> parse_http_date(std::string_view text,
-                                                                          wall_time now) noexcept {
-    return detail::http_date_reader(text).read(now);
-}
+};
 
 }
 
@@ -31038,7 +31343,9 @@ void put_value_text(text_writer& out, const library_type<"retry::retry_error"> a
     if (x.attempts == 0) return out(x.reason, " before the first attempt");
     put_error(out, x.error);
     out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
-        x.may_be_done ? "; may be done)" : ")");
+        x.may_be_done ? "; may be done" : "");
+    if (x.retry_after && x.retry_after->count() > 0) out("; asked to wait ", *x.retry_after);
+    out(")");
 }
 
 void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {
@@ -31095,12 +31402,7 @@ using coterie::operator<<;
 
 #endif
 
-#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
-#include <stdexcept>
-
-#endif
-
-#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || !defined(COTERIE_WITHOUT_ADAPT) || defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/core/detail/start_number.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -31117,7 +31419,252 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 #endif
 
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || !defined(COTERIE_WITHOUT_ADAPT)
+
+// <coterie/adapt/detail/call_parts.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
+
+template <class Classify, class E>
+retry::failure failure_of(Classify& classify, const E& error) {
+    if constexpr (std::is_same_v<std::remove_const_t<Classify>, retry::error_class>) {
+        return classify;
+    } else {
+        return classify(error);
+    }
+}
+
+template <class Operation>
+auto start_attempt(Operation& operation, [[maybe_unused]] retry::attempt a) {
+    if constexpr (std::is_invocable_v<Operation&, retry::attempt>) {
+        return operation(a);
+    } else {
+        return operation();
+    }
+}
+
+template <class Operation>
+using attempt_result = decltype(detail::start_attempt(std::declval<Operation&>(), {}));
+
+class lazy_rng {
+public:
+    static constexpr std::uint64_t min() noexcept { return rng::min(); }
+    static constexpr std::uint64_t max() noexcept { return rng::max(); }
+
+    std::uint64_t operator()() noexcept {
+        if (!random_)
+            random_.emplace(coterie::detail::start_number("retry", 0, steady_clock::now()));
+        return (*random_)();
+    }
+
+private:
+    std::optional<rng> random_;
+};
+
+auto environment_of(auto& clock, auto& sleeper, auto& random, const auto& options) {
+    retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+    if constexpr (requires { here.report = options.report; }) here.report = options.report;
+    return here;
+}
+
+}
+
+// <coterie/adapt/detail/result_attempts.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
+
+struct protocol_call {
+    static constexpr bool is_idempotent() noexcept { return false; }
+};
+
+struct by_traits {};
+
+template <class Error>
+struct error_ref {
+    const Error* error;
+};
+
+template <class Result>
+const auto* error_in(const Result& result) {
+    if constexpr (requires { retry::result_traits<Result>::error(result); }) {
+        return &retry::result_traits<Result>::error(result);
+    } else {
+        return &result;
+    }
+}
+
+template <class Operation, class Error>
+auto known_failure(Operation& operation, const Error& error, const auto& wall) {
+    using traits = retry::result_traits<Error>;
+    if constexpr (std::derived_from<Operation, protocol_call>) {
+        return operation.classify(error, wall.now());
+    } else if constexpr (requires { traits::classify(error, wall.now()); }) {
+        return retry::failure(traits::classify(error, wall.now()));
+    } else if constexpr (retry::detail::classified<Error>) {
+        return retry::failure(traits::classify(error));
+    }
+}
+
+template <class Classify>
+retry::failure chosen_failure(Classify& classify, auto& operation, const auto& error,
+                              const auto& wall) {
+    constexpr bool is_known =
+        !std::is_void_v<decltype(detail::known_failure(operation, error, wall))>;
+    constexpr bool is_given = !std::is_same_v<Classify, by_traits>;
+    static_assert(
+        is_known || is_given,
+        "with_retry cannot tell which errors of this type are safe to retry. As the next argument, "
+        "pass "
+        "retry::error_class::transient to retry all, or a function that classifies an error");
+    retry::failure f;
+    if constexpr (is_known) f = detail::known_failure(operation, error, wall);
+    if constexpr (is_given) {
+
+        const retry::failure given = detail::failure_of(classify, error);
+        f = {given.what, given.retry_after ? given.retry_after : f.retry_after};
+    }
+    return f;
+}
+
+template <class Operation, class Result = attempt_result<Operation>>
+    requires(!retry::detail::known_result<Result> || !retry::detail::refusable<Result>)
+Result attempt_results(const auto&, const auto&, const auto&, Operation& operation, auto&,
+                       const auto&) {
+    static_assert(
+        retry::detail::known_result<Result>,
+        "with_retry does not know this result. Include adapt/abseil.hpp, adapt/grpc.hpp or "
+        "adapt/httplib.hpp, or specialise retry::result_traits. For exceptions, use retry_on");
+    static_assert(retry::detail::refusable<Result> || !retry::detail::known_result<Result>,
+                  "with_retry needs an error for a call that gets no attempt. Define "
+                  "retry::result_traits<Error>::refused(retry::gate_kind)");
+    return detail::start_attempt(operation, {});
+}
+
+template <class Operation, class Result = attempt_result<Operation>>
+Result attempt_results(const auto& here, const auto& wall, const auto& policy, Operation& operation,
+                       auto& classify, const auto& options) {
+    if constexpr (std::derived_from<Operation, protocol_call>) {
+        if (operation.is_idempotent() && !policy.is_idempotent) {
+            auto idempotent = policy;
+            idempotent.is_idempotent = true;
+            return detail::attempt_results(here, wall, std::as_const(idempotent), operation,
+                                           classify, options);
+        }
+    }
+    using traits = retry::result_traits<Result>;
+    std::optional<Result> last;
+    using failed = error_ref<std::remove_cvref_t<decltype(*detail::error_in(*last))>>;
+    const auto attempt = [&](retry::attempt a) -> expected<void, failed> {
+
+        last.reset();
+        const Result& result = last.emplace(detail::start_attempt(operation, a));
+        if (traits::is_ok(result)) return {};
+        return unexpected(failed{detail::error_in(result)});
+    };
+    const auto ended = options.gates.call(policy, options.until, here, attempt, [&](failed f) {
+        return detail::chosen_failure(classify, operation, *f.error, wall);
+    });
+    if (last) return std::move(*last);
+    return traits::refused(ended.error().error.refused_by);
+}
+
+}
+
+template <class Error>
+struct coterie::retry::detail::error_hook<coterie::adapt::detail::error_ref<Error>> {
+    static void tell(auto& observer, adapt::detail::error_ref<Error> e, const failed_attempt& a) {
+        error_hook<Error>::tell(observer, *e.error, a);
+    }
+};
+
+// <coterie/adapt/with_retry.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
+
+template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budget,
+          retry::observer Observer = retry::no_observer>
+struct retry_options {
+
+    retry::deadline
+        until{};
+
+    Gates gates = Gates();
+
+    Budget& budget = retry::detail::endless_budget;
+
+    Observer& observer = retry::detail::nobody;
+
+    retry::call_report* report = nullptr;
+};
+
+#if COTERIE_DETAIL_AGGREGATE_GUIDES
+retry_options(...) -> retry_options<>;
+#endif
+
+namespace detail {
+
+template <class T>
+concept call_options = requires(T options) { options.gates; };
+
+template <class T>
+concept classifier = !call_options<T>;
+
+template <class T>
+inline constexpr bool is_call_environment = coterie::detail::environment<T>;
+template <class Clock, class Sleeper, class Random>
+inline constexpr bool is_call_environment<retry::retry_environment<Clock, Sleeper, Random>> = true;
+
+template <class T>
+concept call_environment = is_call_environment<T>;
+
+}
+
+template <detail::call_environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify, detail::call_options Options = retry_options<>>
+[[nodiscard]] auto with_retry(const Environment& env, const retry::retry_policy<Backoff>& policy,
+                              Operation&& operation, Classify&& classify,
+                              const Options& options = {}) {
+    if constexpr (coterie::detail::environment<Environment>) {
+        const auto here = detail::environment_of(env, env, env, options);
+        return detail::attempt_results(here, env.wall_clock(), policy, operation, classify,
+                                       options);
+    } else {
+        auto here = detail::environment_of(env.clock, env.sleeper, env.random, options);
+        if (here.report == nullptr) here.report = env.report;
+        return detail::attempt_results(here, system_clock(), policy, operation, classify, options);
+    }
+}
+
+template <detail::call_environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::call_options Options = retry_options<>>
+[[nodiscard]] auto with_retry(const Environment& env, const retry::retry_policy<Backoff>& policy,
+                              Operation&& operation, const Options& options = {}) {
+    return adapt::with_retry(env, policy, operation, detail::by_traits(), options);
+}
+
+template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify, detail::call_options Options = retry_options<>>
+[[nodiscard]] auto with_retry(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+                              Classify&& classify, const Options& options = {}) {
+    steady_clock clock;
+    blocking_sleeper sleeper;
+    detail::lazy_rng random;
+    const retry::retry_environment env{clock, sleeper, random};
+    return adapt::with_retry(env, policy, operation, classify, options);
+}
+
+template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::call_options Options = retry_options<>>
+[[nodiscard]] auto with_retry(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+                              const Options& options = {}) {
+    return adapt::with_retry(policy, operation, detail::by_traits(), options);
+}
+
+}
+
+#endif
+
 #if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
+#include <stdexcept>
 
 // <coterie/adapt/detail/retry_parts.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
@@ -31179,15 +31726,6 @@ struct caught {
     std::exception_ptr thrown;
 };
 
-template <class Classify, class E>
-retry::failure failure_of(Classify& classify, const E& error) {
-    if constexpr (std::is_same_v<std::remove_const_t<Classify>, retry::error_class>) {
-        return classify;
-    } else {
-        return classify(error);
-    }
-}
-
 template <class Classify, class... Exceptions>
 retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
     retry::failure f;
@@ -31201,18 +31739,6 @@ retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error
     return f;
 }
 
-template <class Operation>
-auto start_attempt(Operation& operation, [[maybe_unused]] retry::attempt a) {
-    if constexpr (std::is_invocable_v<Operation&, retry::attempt>) {
-        return operation(a);
-    } else {
-        return operation();
-    }
-}
-
-template <class Operation>
-using attempt_result = decltype(detail::start_attempt(std::declval<Operation&>(), {}));
-
 template <class T>
 concept awaitable = requires(T value) { value.await_resume(); } ||
                     requires(T value) { std::move(value).operator co_await(); } ||
@@ -31222,20 +31748,20 @@ concept awaitable = requires(T value) { value.await_resume(); } ||
 template <class Operation>
 concept is_no_coroutine_or_else_call_async_retry_on = !awaitable<attempt_result<Operation>>;
 
-class lazy_rng {
-public:
-    static constexpr std::uint64_t min() noexcept { return rng::min(); }
-    static constexpr std::uint64_t max() noexcept { return rng::max(); }
+template <class Operation>
+struct warned_of {
+    static constexpr bool was_warned_of = true;
+    auto operator()(retry::attempt a) { return detail::start_attempt(operation, a); }
 
-    std::uint64_t operator()() noexcept {
-        if (!random_)
-            random_.emplace(coterie::detail::start_number("retry", 0, steady_clock::now()));
-        return (*random_)();
-    }
-
-private:
-    std::optional<rng> random_;
+    Operation operation;
 };
+
+template <class Result>
+concept optional_result = std::is_same_v<Result, std::optional<typename Result::value_type>>;
+
+template <class Operation, class Result = attempt_result<Operation>>
+concept returns_errors = retry::detail::known_result<Result> && !optional_result<Result> &&
+                         !requires { std::remove_reference_t<Operation>::was_warned_of; };
 
 }
 
@@ -31255,32 +31781,13 @@ struct error_hook<adapt::detail::caught<Exceptions...>> {
 // <coterie/adapt/retry_on.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
-template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budget,
-          retry::observer Observer = retry::no_observer>
-struct retry_options {
-
-    retry::deadline
-        until{};
-
-    Gates gates = Gates();
-
-    Budget& budget = retry::detail::endless_budget;
-
-    Observer& observer = retry::detail::nobody;
-};
-
-#if COTERIE_DETAIL_AGGREGATE_GUIDES
-retry_options(...) -> retry_options<>;
-#endif
-
 template <class Exception>
 struct permanent {};
 
 class call_refused : public std::runtime_error {
 public:
     explicit call_refused(retry::gate_kind by)
-        : std::runtime_error(std::string("no attempt was made: refused by the ") + describe(by)),
-          refused_by_(by) {}
+        : std::runtime_error(retry::detail::refusal_text(by)), refused_by_(by) {}
 
     [[nodiscard]] retry::gate_kind refused_by() const noexcept { return refused_by_; }
 
@@ -31335,7 +31842,7 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
     steady_clock clock;
     blocking_sleeper sleeper;
     detail::lazy_rng random;
-    const retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+    const auto here = detail::environment_of(clock, sleeper, random, options);
     return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
                                           classify);
 }
@@ -31347,9 +31854,45 @@ template <class... Exceptions, coterie::detail::environment Environment,
 auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
               Operation&& operation, Classify&& classify = retry::error_class::transient,
               const Options& options = {}) {
-    const retry::retry_environment here{env, env, env, options.budget, options.observer};
+    const auto here = detail::environment_of(env, env, env, options);
     return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
                                           classify);
+}
+
+template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+          class Operation, class Classify = retry::error_class>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             detail::returns_errors<Operation>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
+auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
+              retry::deadline until, const retry::retry_environment<Parts...>& here,
+              Operation&& operation, Classify&& classify = retry::error_class::transient) {
+    detail::warned_of<Operation&> same{operation};
+    return adapt::retry_on<Exceptions...>(gates, policy, until, here, same, classify);
+}
+
+template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
+          class Classify = retry::error_class, class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             detail::returns_errors<Operation>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
+auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+              Classify&& classify = retry::error_class::transient, const Options& options = {}) {
+    detail::warned_of<Operation&> same{operation};
+    return adapt::retry_on<Exceptions...>(policy, same, classify, options);
+}
+
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
+          class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             detail::returns_errors<Operation>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, Classify&& classify = retry::error_class::transient,
+              const Options& options = {}) {
+    detail::warned_of<Operation&> same{operation};
+    return adapt::retry_on<Exceptions...>(env, policy, same, classify, options);
 }
 
 }

@@ -19,6 +19,7 @@ COMMAND = "python3 tools/amalgamate.py"
 # The adapters that the README's programs use, each with the condition under which it is compiled.
 ADAPTERS = {
     "adapt/print": "!defined(COTERIE_WITHOUT_ADAPT)",
+    "adapt/with_retry": "!defined(COTERIE_WITHOUT_ADAPT)",
     "adapt/retry_on": "(!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))",
 }
 

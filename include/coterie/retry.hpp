@@ -11,6 +11,7 @@
 #include <coterie/retry/call_store.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
+#include <coterie/retry/classify.hpp>
 #include <coterie/retry/concurrency_budget.hpp>
 #include <coterie/retry/concurrency_limit.hpp>
 #include <coterie/retry/deadline.hpp>
@@ -28,11 +29,13 @@
 #include <coterie/retry/quota_budget.hpp>
 #include <coterie/retry/ratio_budget.hpp>
 #include <coterie/retry/replay_window.hpp>
+#include <coterie/retry/result_traits.hpp>
 #include <coterie/retry/retry_after.hpp>
 #include <coterie/retry/retry_async.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_counters.hpp>
+#include <coterie/retry/retry_policy.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/sequence_window.hpp>
 #include <coterie/retry/token_bucket.hpp>

@@ -161,7 +161,7 @@ net::awaitable<void> call(service& s, policy p, returning operation) {
         s.log.events.push_back("value " + std::to_string(**result));
         co_return;
     }
-    const auto& [last, reason, attempts, may_be_done] = result.error();
+    const auto& [last, reason, attempts, may_be_done, retry_after] = result.error();
     s.log.events.push_back((last.error ? std::to_string(*last.error) : describe(last.refused_by)) +
                            " after " + std::to_string(attempts) + ": " + describe(reason) +
                            (may_be_done ? "?" : ""));

@@ -181,6 +181,31 @@ TEST_CASE("a retry policy is read from JSON") {
           R"(clamp: expected "before_draw" or "after_draw", got 1)");
 }
 
+TEST_CASE("the time limits of a retry policy are read from JSON") {
+    const auto p = parsed<retry::retry_policy<>>(
+        R"({"total_time": "30s", "max_retry_after": "no_limit", "healthy_after": "5min"})");
+    CHECK(p.total_time == seconds(30));
+    CHECK(p.max_retry_after == nanoseconds::max());
+    CHECK(p.healthy_after == minutes(5));
+    CHECK(parsed<retry::hedging_policy>(R"({"max_retry_after": "2s"})").max_retry_after ==
+          seconds(2));
+    CHECK(error_of<retry::retry_policy<>>(R"({"total_time": "0s"})") ==
+          R"(total_time: expected above 0, or "no_limit")");
+}
+
+TEST_CASE("throttled follows a later backoff unless the file has set it") {
+    const auto throttled_wait = [](const char* text) {
+        auto policy = parsed<retry::retry_policy<retry::constant_backoff<>>>(text);
+        policy.backoff.delay = seconds(9);
+        retry::retry_state call(policy, {});
+        return call.on_failure({}, retry::error_class::throttled, {}, coterie::rng(1))
+            ->time_since_epoch();
+    };
+    CHECK(throttled_wait(R"({"backoff": {"delay": "1s"}})") == seconds(9));
+    CHECK(throttled_wait(R"({"backoff": {"delay": "1s"}, "throttled": {"delay": "1s"}})") ==
+          seconds(1));
+}
+
 TEST_CASE("a missing option has the default that it has in C++") {
     const auto p = parsed<retry::retry_policy<>>(R"({"backoff": {"base": "1s"}})");
     CHECK(p.max_attempts == 4);

@@ -91,6 +91,24 @@ TEST_CASE("the blocking form with error values follows the manual") {
     });
 }
 
+TEST_CASE("the one-line form and its report follow the manual") {
+    check_on_stage([]<class Gates, class Budget>(stage& here, const policy_type& policy,
+                                                 const Gates& gates, Budget& budget) {
+        const retry::retry_environment env{here.clock, here, here.random};
+        const auto operation = [&] { return respond(here.attempt()); };
+        retry::call_report report;
+        const adapt::retry_options<Gates, Budget, outcome> options{.until = here.until(),
+                                                                   .gates = gates,
+                                                                   .budget = budget,
+                                                                   .observer = here.seen,
+                                                                   .report = &report};
+        const response last = adapt::with_retry(env, policy, operation, classify_value, options);
+        CHECK(last.has_value() == (here.seen.end == "success"));
+        CHECK((report.reason ? describe(*report.reason) : "success") == here.seen.end);
+        CHECK(static_cast<int>(report.attempts) == here.seen.attempts);
+    });
+}
+
 TEST_CASE("the blocking form with exceptions follows the manual") {
     check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
         const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};

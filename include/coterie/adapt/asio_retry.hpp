@@ -45,9 +45,11 @@
 #endif
 
 #include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/call_parts.hpp>
 #include <coterie/adapt/detail/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/attempt.hpp>
@@ -194,8 +196,7 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
     using error = result_type::error_type;
     detail::throw_if_cancelled(co_await asio::this_coro::cancellation_state);
     auto parts = detail::parts_of(options);
-    const retry::retry_environment here{parts.clock, parts.sleeper, parts.random, options.budget,
-                                        options.observer};
+    const auto here = detail::environment_of(parts.clock, parts.sleeper, parts.random, options);
     const auto attempt = [&](retry::attempt a) {
         return detail::attempt_unless_cancelled(operation, a);
     };
@@ -211,11 +212,11 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
             retry::detail::retried<retry::detail::guarded<result_type>>>(result);
     }
     detail::throw_if_cancelled(co_await asio::this_coro::cancellation_state);
-    auto& [last, reason, attempts, may_be_done] = result.error();
+    auto& [last, reason, attempts, may_be_done, retry_after] = result.error();
     retry::gate_error<error> plain{last.error ? std::move(last.error->error) : std::nullopt,
                                    last.refused_by};
-    co_return unexpected(retry::retry_error<retry::gate_error<error>>{std::move(plain), reason,
-                                                                      attempts, may_be_done});
+    co_return unexpected(retry::retry_error<retry::gate_error<error>>{
+        std::move(plain), reason, attempts, may_be_done, retry_after});
 }
 
 /// Awaits an operation, and retries it if it throws one of `Exceptions`.
@@ -258,6 +259,34 @@ template <class... Exceptions, coterie::detail::environment Environment,
     return adapt::async_retry_on<Exceptions...>(
         policy, std::move(operation), std::move(classify),
         detail::options_in<Options, Environment>{options, env});
+}
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
+          class Classify = retry::error_class, class Options = retry_options<>>
+    requires detail::returns_errors<Operation, detail::awaited<Operation>>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::async_retry.")
+[[nodiscard]] asio::awaitable<detail::awaited<Operation>> async_retry_on(
+    retry::retry_policy<Backoff> policy, Operation operation,
+    Classify classify = retry::error_class::transient, Options options = Options()) {
+    detail::warned_of<Operation> same{std::move(operation)};
+    return adapt::async_retry_on<Exceptions...>(std::move(policy), std::move(same),
+                                                std::move(classify), std::move(options));
+}
+
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
+          class Options = retry_options<>>
+    requires detail::returns_errors<Operation, detail::awaited<Operation>>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::async_retry.")
+[[nodiscard]] auto async_retry_on(const Environment& env,
+                                  const retry::retry_policy<Backoff>& policy, Operation operation,
+                                  Classify classify = retry::error_class::transient,
+                                  const Options& options = Options()) {
+    detail::warned_of<Operation> same{std::move(operation)};
+    return adapt::async_retry_on<Exceptions...>(env, policy, std::move(same), std::move(classify),
+                                                options);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

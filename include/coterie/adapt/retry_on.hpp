@@ -8,17 +8,18 @@
 //   adapt::retry_on<http_error>(policy, [&] { put(url, page); }, classify,
 //                               adapt::retry_options{.until = until, .gates = guards, .budget = budget});
 //
-// asio_retry.hpp has the same for Asio's coroutines. For a function that returns expected, see
-// retry/retry_call.hpp.
+// asio_retry.hpp has the same for Asio's coroutines. For a function that returns its errors, see with_retry.hpp.
 
 #include <exception>
 #include <stdexcept>
-#include <string>
 #include <type_traits>
 #include <utility>
 
+#include <coterie/adapt/detail/call_parts.hpp>
 #include <coterie/adapt/detail/retry_parts.hpp>
+#include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>
@@ -32,27 +33,6 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
-/// The deadline, gates, budget and observer of one call.
-///
-/// The budget, the observer and the protections behind the gates must outlive the call.
-template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budget,
-          retry::observer Observer = retry::no_observer>
-struct retry_options {
-    /// No attempt starts after the deadline. By default there is none.
-    retry::deadline
-        until{};  // NOLINT(readability-redundant-member-init): for -Wmissing-field-initializers
-    /// The retry::pipeline that each attempt passes. By default it has no gates.
-    Gates gates = Gates();
-    /// The retry budget. By default only the policy limits retries.
-    Budget& budget = retry::detail::endless_budget;
-    /// The hooks for logs and metrics. By default there are none.
-    Observer& observer = retry::detail::nobody;
-};
-
-#if COTERIE_DETAIL_AGGREGATE_GUIDES
-retry_options(...) -> retry_options<>;
-#endif
-
 /// Marks an exception that is a normal response, such as "not found": `retry_on<unavailable, permanent<not_found>>`.
 ///
 /// It has the class `permanent`, whatever `classify` says. So it is rethrown at once, and the gates count a success.
@@ -63,8 +43,7 @@ struct permanent {};
 class call_refused : public std::runtime_error {
 public:
     explicit call_refused(retry::gate_kind by)
-        : std::runtime_error(std::string("no attempt was made: refused by the ") + describe(by)),
-          refused_by_(by) {}
+        : std::runtime_error(retry::detail::refusal_text(by)), refused_by_(by) {}
 
     /// Returns the gate that refused, or `retry::refused_by_deadline`.
     [[nodiscard]] retry::gate_kind refused_by() const noexcept { return refused_by_; }
@@ -132,7 +111,7 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
     steady_clock clock;
     blocking_sleeper sleeper;
     detail::lazy_rng random;
-    const retry::retry_environment here{clock, sleeper, random, options.budget, options.observer};
+    const auto here = detail::environment_of(clock, sleeper, random, options);
     return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
                                           classify);
 }
@@ -145,9 +124,48 @@ template <class... Exceptions, coterie::detail::environment Environment,
 auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
               Operation&& operation, Classify&& classify = retry::error_class::transient,
               const Options& options = {}) {
-    const retry::retry_environment here{env, env, env, options.budget, options.observer};
+    const auto here = detail::environment_of(env, env, env, options);
     return adapt::retry_on<Exceptions...>(options.gates, policy, options.until, here, operation,
                                           classify);
+}
+
+// --- details ---------------------------------------------------------------------------------------
+
+// Each form has its own warning, since only a warning at the caller's line gets out of a system header.
+template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+          class Operation, class Classify = retry::error_class>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             detail::returns_errors<Operation>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
+auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
+              retry::deadline until, const retry::retry_environment<Parts...>& here,
+              Operation&& operation, Classify&& classify = retry::error_class::transient) {
+    detail::warned_of<Operation&> same{operation};
+    return adapt::retry_on<Exceptions...>(gates, policy, until, here, same, classify);
+}
+
+template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
+          class Classify = retry::error_class, class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             detail::returns_errors<Operation>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
+auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+              Classify&& classify = retry::error_class::transient, const Options& options = {}) {
+    detail::warned_of<Operation&> same{operation};
+    return adapt::retry_on<Exceptions...>(policy, same, classify, options);
+}
+
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
+          class Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             detail::returns_errors<Operation>
+COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, Classify&& classify = retry::error_class::transient,
+              const Options& options = {}) {
+    detail::warned_of<Operation&> same{operation};
+    return adapt::retry_on<Exceptions...>(env, policy, same, classify, options);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

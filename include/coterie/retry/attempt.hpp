@@ -15,6 +15,7 @@
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/error.hpp>
+#include <coterie/retry/gate_outcome.hpp>
 #include <coterie/retry/retry_state.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
@@ -25,6 +26,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 struct attempt {
     std::uint32_t number;
     deadline until;
+    /// The time from the start of the attempt to the deadline, or `no_limit`. Use it as the timeout of the request.
+    std::chrono::nanoseconds remaining = no_limit;
 };
 
 /// What your program says about an error: its class, and the server's wish.
@@ -68,8 +71,30 @@ struct retry_error {
     /// Whether an earlier attempt, or the last one, was `ambiguous` or was cancelled after the deadline: the server may have
     /// done it.
     bool may_be_done = false;
+    /// How long the server asked to wait after the last attempt; see `failure`.
+    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
 
-    friend bool operator==(const retry_error&, const retry_error&) = default;
+    /// Ignores `retry_after`, so that a comparison need not name it.
+    friend constexpr bool operator==(const retry_error& a, const retry_error& b)
+        requires requires { a.error == b.error; }
+    {
+        return a.error == b.error && a.reason == b.reason && a.attempts == b.attempts &&
+               a.may_be_done == b.may_be_done;
+    }
+};
+
+/// What became of a call. It is written when the call returns or throws.
+struct call_report {
+    /// How often the operation ran.
+    std::uint32_t attempts = 0;
+    /// Why there was no further attempt; empty after a success.
+    std::optional<stop_reason> reason = std::nullopt;
+    /// Whether a failed attempt may have taken effect: it was `ambiguous` or cancelled, or an unlisted exception ended it.
+    bool may_be_done = false;
+    /// How long the server asked to wait after the last failed attempt; see `failure`.
+    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
+    /// The gate that refused the next attempt, or `refused_by_deadline` if there was no time for the first.
+    std::optional<gate_kind> refused_by = std::nullopt;
 };
 
 /// The clock, sleeper, random generator, budget and observer of a call.
@@ -84,6 +109,8 @@ struct retry_environment {
     Random& random;
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
+    /// Where to write what became of the call. Concurrent calls cannot share it.
+    call_report* report = nullptr;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -115,6 +142,7 @@ struct retry_environment<Clock, Sleeper, Random, Budget, Observer> {
     Random& random;
     Budget& budget = detail::endless_budget;
     Observer& observer = detail::nobody;
+    call_report* report = nullptr;
 
     COTERIE_DETAIL_DEPRECATED(
         "A manual clock stands still during a real sleep, so no deadline comes. Use "

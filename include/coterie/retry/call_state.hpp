@@ -11,6 +11,7 @@
 // A cancelled attempt is never retried. After the deadline it is a timeout for the gates. Before the deadline it counts
 // only as a slow call of a breaker, and only if it took `slow_after`.
 
+#include <chrono>
 #include <cstdint>
 #include <exception>
 #include <optional>
@@ -65,6 +66,7 @@ public:
 
     /// Ends the call. An attempt in flight has failed if an exception unwinds the stack, and is cancelled otherwise.
     constexpr ~call_state() {
+        if (call_report* const report = wanted_report()) write(*report);
         if constexpr (watches_destruction) {
             if (!has_ended()) end_unfinished();
         }
@@ -85,9 +87,9 @@ public:
         return true;
     }
 
-    /// Returns the number and the deadline of the attempt.
+    /// Returns the number, the deadline and the remaining time of the attempt.
     [[nodiscard]] constexpr attempt current() const noexcept {
-        return {retries_.attempts(), retries_.until()};
+        return {retries_.attempts(), retries_.until(), retries_.remaining()};
     }
 
     /// Reports that the attempt succeeded. The call has ended.
@@ -107,6 +109,7 @@ public:
         if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
         failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
+        retry_after_ = f.retry_after;
         end_attempt(now, f);
         if (!has_ended()) failed.delay = retry_at_ - now;
         detail::error_hook<E>::tell(here_.observer, error, failed);
@@ -146,6 +149,11 @@ public:
         return is_outcome_unknown_ || retries_.may_be_done();
     }
 
+    /// Returns how long the server asked to wait after the last failed attempt, if it did.
+    [[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> retry_after() const noexcept {
+        return retry_after_;
+    }
+
 private:
     static constexpr bool has_gates = detail::passage<Gates>::has_gates;
     static constexpr bool has_hook =
@@ -158,25 +166,49 @@ private:
 
     // A coroutine may resume on another thread, or inside a handler, so each attempt counts anew.
     constexpr void count_exceptions() noexcept {
-        if constexpr (watches_destruction) exceptions_before_ = std::uncaught_exceptions();
+        if (watches_destruction || wanted_report() != nullptr)
+            exceptions_before_ = std::uncaught_exceptions();
+    }
+
+    [[nodiscard]] bool has_thrown() const noexcept {
+        return std::uncaught_exceptions() > exceptions_before_;
+    }
+
+    [[nodiscard]] stop_reason unfinished_reason() const noexcept {
+        return has_thrown() ? stop_reason::permanent_error : stop_reason::cancelled;
+    }
+
+    [[nodiscard]] constexpr std::uint32_t attempts_begun() const noexcept {
+        return retries_.attempts() - (!has_ended() && is_waiting() ? 1 : 0);
+    }
+
+    [[nodiscard]] constexpr call_report* wanted_report() const noexcept {
+        if constexpr (requires { here_.report; }) return here_.report;
+        return nullptr;
+    }
+
+    void write(call_report& report) const noexcept {
+        // An attempt that a gate refused has a number, but the operation did not run.
+        report.attempts = attempts_begun() - (refused_by_ ? 1 : 0);
+        report.reason = has_ended() ? reason_ : unfinished_reason();
+        const bool was_cut_off =
+            has_ended() ? last_class_ == error_class::cancelled : !is_waiting();
+        report.may_be_done = may_be_done() || was_cut_off;
+        report.retry_after = retry_after_;
+        report.refused_by = refused_by();
     }
 
     void end_unfinished() {
-        const bool has_thrown = std::uncaught_exceptions() > exceptions_before_;
-        [[maybe_unused]] const std::uint32_t attempts =
-            retries_.attempts() - (is_waiting() ? 1 : 0);
+        [[maybe_unused]] const std::uint32_t attempts = attempts_begun();
         if (!is_in_flight_) {
             // If a user's gate has thrown, other gates still wait for their permits.
             gates_.leave(here_.clock.now(), gate_outcome::nothing);
-        } else if (has_thrown) {
+        } else if (has_thrown()) {
             gates_.leave(here_.clock.now(), gate_outcome::failed);
         } else {
             leave_gates(here_.clock.now(), error_class::cancelled);
         }
-        if constexpr (has_hook) {
-            here_.observer.on_destroyed(
-                attempts, has_thrown ? stop_reason::permanent_error : stop_reason::cancelled);
-        }
+        if constexpr (has_hook) here_.observer.on_destroyed(attempts, unfinished_reason());
     }
 
     /// Returns whether the call goes on.
@@ -224,6 +256,7 @@ private:
     detail::passage<Gates> gates_;
     error_class last_class_ = error_class::refused;
     steady_time retry_at_;
+    std::optional<std::chrono::nanoseconds> retry_after_;
     std::optional<stop_reason> reason_;
     std::optional<gate_kind> refused_by_;
     int exceptions_before_ = 0;  // in flight when the last attempt began

@@ -9,9 +9,9 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
-/// The class of a failure. Your program says which status code belongs to which class.
+/// The class of a failure. classify.hpp has the classes of common status codes.
 enum class error_class : std::uint8_t {
-    transient,  ///< nothing was done: connection refused, unavailable; tried again
+    transient,  ///< nothing was done: connection refused; tried again
     /// nothing was done, the server has too much to do; tried again, perhaps more slowly
     throttled,
     /// nobody knows whether it was done: a timeout, a connection lost; tried again only if the call is idempotent
@@ -53,7 +53,7 @@ enum class stop_reason : std::uint8_t {
     /// The call may have been done, and the policy does not say that it may be done twice. To do: find out
     /// what happened.
     not_idempotent,
-    /// The server asked not to retry. To do: report the last error.
+    /// The server asked not to retry, or to wait longer than `max_retry_after`. To do: report the last error.
     pushback,
     /// A gate on this side refused the call. To do: call again later.
     refused,

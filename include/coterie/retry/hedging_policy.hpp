@@ -40,12 +40,15 @@ struct hedging_policy {
     std::uint32_t max_attempts = 2;
     /// A copy comes at a random time after a wait that the server asked for, later by up to this part of the wait.
     double retry_after_spread = 0.2;
+    /// The longest wait that a server can impose. Beyond it, no more copies are sent.
+    std::chrono::nanoseconds max_retry_after = std::chrono::hours(1);
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (delay.count() < 0) return "delay: expected 0 to coterie::no_limit";
         if (max_attempts == 0) return "max_attempts: expected at least 1";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
+        if (max_retry_after.count() < 0) return "max_retry_after: expected 0 to coterie::no_limit";
         return nullptr;
     }
 };
@@ -235,7 +238,8 @@ bool hedge_state::on_failure(steady_time now, error_class e,
     } else if (!is_retryable(e)) {
         stop();
         return false;
-    } else if (retry_after && retry_after->count() < 0) {
+    } else if (retry_after &&
+               (retry_after->count() < 0 || *retry_after > policy_.max_retry_after)) {
         stop();
     } else if (may_send_) {
         const auto asked = retry_after.value_or(std::chrono::nanoseconds::zero());

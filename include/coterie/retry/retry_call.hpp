@@ -9,8 +9,8 @@
 //       [&](retry::attempt a) { return fetch(id, a.until.remaining(clock.now())); },   // expected<user, status>
 //       [](const status& s) -> retry::failure { return classify(s); });
 //
-// retry_async.hpp has the same as a coroutine. To end the wait by a std::stop_token, take the sleeper of
-// adapt/stop_token.hpp.
+// adapt/with_retry.hpp is the short form, and retry_async.hpp the coroutine. To end the wait by a std::stop_token,
+// take the sleeper of adapt/stop_token.hpp.
 
 #include <type_traits>
 #include <utility>

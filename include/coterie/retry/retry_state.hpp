@@ -26,54 +26,9 @@
 #include <coterie/retry/deadline.hpp>
 #include <coterie/retry/detail/spread.hpp>
 #include <coterie/retry/error.hpp>
+#include <coterie/retry/retry_policy.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
-
-/// Says what may be tried again, how often and how fast.
-///
-/// A policy is a value that all calls may share.
-template <backoff_policy Backoff = exponential_backoff<>>
-struct retry_policy {
-    /// The delays between attempts. The default backoff grows from 100 ms to 20 s, with full jitter.
-    Backoff backoff{};
-    /// The delays after a `throttled` failure: the server has too much to do. They go on where `backoff` is, with a
-    /// base and cap of their own. While this is a default backoff of the library, `backoff` applies.
-    Backoff throttled = backoff;
-    /// The most attempts, the first one included.
-    std::uint32_t max_attempts = 4;
-    /// Whether the call may run twice. If not, an ambiguous failure ends the call.
-    bool is_idempotent = false;
-    /// The least time for an attempt. An attempt that would have less before the deadline is not started.
-    std::chrono::nanoseconds min_attempt_time{};
-    /// How much longer than the backoff a server may ask to wait. Anything beyond that is ignored. Not negative; by
-    /// default there is no limit.
-    std::chrono::nanoseconds max_retry_after_excess = no_limit;
-    /// Whether the backoff starts anew after a wait that the server asked for, as in gRPC.
-    bool retry_after_resets = false;
-    /// A retry comes at a random time after a wait that the server asked for, later by up to this part of the wait.
-    double retry_after_spread = 0.2;
-
-    /// Returns a message that names an invalid option, or null.
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        COTERIE_DETAIL_REFUSE_OVERFLOW(min_attempt_time);
-        // A single attempt never asks a backoff.
-        if (max_attempts > 1) {
-            if (const char* const bad = detail::find_bad_in(backoff)) return bad;
-            if (detail::find_bad_in(throttled) != nullptr) {
-                return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
-                       "its find_bad() names the field";
-            }
-        }
-        if (max_retry_after_excess.count() < 0)
-            return "max_retry_after_excess: expected 0 to coterie::no_limit";
-        if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
-        return nullptr;
-    }
-};
-
-#if COTERIE_DETAIL_AGGREGATE_GUIDES
-retry_policy(...) -> retry_policy<>;
-#endif
 
 /// The `retry_after` of a server that forbids a retry.
 ///
@@ -146,22 +101,6 @@ namespace detail {
 inline constinit no_budget endless_budget;
 inline constinit no_observer nobody;
 
-/// Returns the backoff for a class of failure.
-///
-/// `throttled` is copied when the policy is made, so it misses a `backoff` that is assigned later. The default of a
-/// user's backoff may be a deliberate choice, so the rule holds only for types with find_bad().
-template <class Backoff>
-constexpr const Backoff& backoff_for(const retry_policy<Backoff>& policy, error_class e) {
-    if (e != error_class::throttled) return policy.backoff;
-    if constexpr (requires {
-                      policy.throttled.find_bad();
-                      policy.throttled == Backoff{};
-                  }) {
-        if (policy.throttled == Backoff{}) return policy.backoff;
-    }
-    return policy.throttled;
-}
-
 }  // namespace detail
 
 /// Decides for one call whether to try again, and when.
@@ -175,8 +114,14 @@ public:
     explicit constexpr retry_state(const retry_policy<Backoff>& policy, steady_time now,
                                    deadline until = {}, Budget& budget = detail::endless_budget,
                                    Observer& observer = detail::nobody)
-        : policy_(&policy), budget_(&budget), observer_(&observer), deadline_(until) {
+        : policy_(&policy),
+          budget_(&budget),
+          observer_(&observer),
+          deadline_(until),
+          attempt_at_(now) {
         COTERIE_DETAIL_REQUIRE_VALID(policy);
+        if (policy.total_time != no_limit)
+            deadline_ = until.or_earlier(deadline::in(policy.total_time, now));
         budget_->on_call(now);
     }
 
@@ -221,14 +166,20 @@ public:
     /// Returns whether a failed attempt may have been done after all: one was `ambiguous`.
     [[nodiscard]] constexpr bool may_be_done() const noexcept { return may_be_done_; }
 
-    /// Returns the deadline of the call.
+    /// Returns the deadline of the call, which respects the `total_time` of the policy.
     [[nodiscard]] constexpr deadline until() const noexcept { return deadline_; }
+
+    /// Returns the time from the start of the present attempt to the deadline, or `no_limit`.
+    [[nodiscard]] constexpr std::chrono::nanoseconds remaining() const noexcept {
+        return deadline_.remaining(attempt_at_);
+    }
 
 private:
     constexpr std::optional<stop_reason> reason_to_stop(
         error_class e, std::optional<std::chrono::nanoseconds> retry_after) const;
+    constexpr bool was_healthy(steady_time now) const noexcept;
     template <class G>
-    constexpr std::chrono::nanoseconds next_delay(
+    constexpr expected<std::chrono::nanoseconds, stop_reason> next_delay(
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G& random);
     constexpr unexpected<stop_reason> stop(error_class e, stop_reason reason);
@@ -249,6 +200,7 @@ private:
     Budget* budget_;
     Observer* observer_;
     deadline deadline_;
+    steady_time attempt_at_;  // when the present attempt began, or is to begin
     [[no_unique_address]] Backoff::state_type backoff_{};
     std::uint32_t attempts_ = 1;
     error_class cause_{};  // of the last retry, if there was one
@@ -268,12 +220,16 @@ constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observ
     if (e == error_class::refused) tell_unsent(now);
     if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
 
+    if (was_healthy(now)) backoff_ = {};
     const auto delay = next_delay(now, e, retry_after, random);
-    const auto at = saturating_add(now, delay);
+    if (!delay.has_value()) return stop(e, delay.error());
+    const auto at = saturating_add(now, *delay);
     if (!deadline_.allows(at, policy_->min_attempt_time)) return stop(e, stop_reason::deadline);
     if (!budget_->try_retry(now, e, attempts_)) return stop(e, stop_reason::budget);
-    observer_->on_retry(attempts_, e, delay);
-    ++attempts_;
+    observer_->on_retry(attempts_, e, *delay);
+    // The count stops short of unlimited_attempts, so that it neither wraps nor ends such a call.
+    if (attempts_ < unlimited_attempts - 1) ++attempts_;
+    attempt_at_ = at;
     cause_ = e;
     return at;
 }
@@ -291,11 +247,25 @@ constexpr std::optional<stop_reason> retry_state<Backoff, Budget, Observer>::rea
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
+constexpr bool retry_state<Backoff, Budget, Observer>::was_healthy(steady_time now) const noexcept {
+    auto period = policy_->healthy_after;
+    if (period == automatic) {
+        // Outside a reconnect loop, a long attempt is as likely a slow failure.
+        if (policy_->max_attempts != unlimited_attempts) return false;
+        period = std::chrono::minutes(1);
+    }
+    return now >= saturating_add(attempt_at_, period);
+}
+
+template <backoff_policy Backoff, budget Budget, observer Observer>
 template <class G>
-constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_delay(
+constexpr expected<std::chrono::nanoseconds, stop_reason>
+retry_state<Backoff, Budget, Observer>::next_delay(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G& random) {
-    const auto drawn = detail::backoff_for(*policy_, e).next(backoff_, random);
+    const bool has_own_backoff = e == error_class::throttled && !detail::follows_backoff(*policy_);
+    const Backoff& backoff = has_own_backoff ? policy_->throttled : policy_->backoff;
+    const auto drawn = backoff.next(backoff_, random);
     if (!retry_after) return drawn;
     if (policy_->retry_after_resets) backoff_ = {};
     const auto limited = [&](std::chrono::nanoseconds wait) {
@@ -309,12 +279,16 @@ constexpr std::chrono::nanoseconds retry_state<Backoff, Budget, Observer>::next_
         limited(*retry_after + detail::spread_of(*retry_after, policy_->retry_after_spread));
     auto slack = deadline_.remaining(saturating_add(now, earliest));
     if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
+    // A wait beyond the deadline ends the call for that reason.
+    if (earliest > drawn && earliest > policy_->max_retry_after && slack.count() > 0)
+        return unexpected(stop_reason::pushback);
     return earliest + detail::draw_spread(latest - earliest, slack, random);
 }
 
 template <backoff_policy Backoff, budget Budget, observer Observer>
 constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_wake(
     steady_time now, bool is_time, error_class e) {
+    attempt_at_ = now;
     if (is_time && deadline_.allows(now, policy_->min_attempt_time)) return now;
     tell_unsent(now);
     end();  // as long as the retry counts: the budget has seen it

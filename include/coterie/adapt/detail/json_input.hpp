@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <coterie/adapt/json_error.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/printable.hpp>
 #include <coterie/sim/duration_text.hpp>
 
@@ -74,6 +75,8 @@ public:
             read_json(json_input<Json>{*found, in_->path_of(key)}, field);
     }
 
+    [[nodiscard]] bool has(const char* key) const { return in_->value.contains(key); }
+
     void reject_unknown() const {
         for (auto at = in_->value.begin(); at != in_->value.end(); ++at) {
             if (std::ranges::find(known_, std::string_view(at.key())) != known_.end()) continue;
@@ -118,6 +121,10 @@ void read_json(const json_input<Json>& in, double& x) {
 template <class Json>
 void read_json(const json_input<Json>& in, std::chrono::nanoseconds& x) {
     const std::string_view text = in.text();
+    if (text == "no_limit") {
+        x = no_limit;
+        return;
+    }
     const std::size_t digits = sim::detail::count_decimal(text);
     for (const auto& unit : sim::detail::duration_units) {
         if (digits == 0 || text.substr(digits) != unit.name) continue;

@@ -61,7 +61,8 @@ void list_options(Fields& field, retry::decorrelated_jitter& o) {
 template <class Fields, class Backoff>
 void list_options(Fields& field, retry::retry_policy<Backoff>& o) {
     field("backoff", o.backoff);
-    o.throttled = o.backoff;
+    o.initial_backoff = decltype(o.initial_backoff)(o.backoff);
+    o.throttled = field.has("throttled") ? o.backoff : retry::detail::inherit(o.backoff);
     field("throttled", o.throttled);
     field("max_attempts", o.max_attempts);
     field("is_idempotent", o.is_idempotent);
@@ -69,6 +70,9 @@ void list_options(Fields& field, retry::retry_policy<Backoff>& o) {
     field("max_retry_after_excess", o.max_retry_after_excess);
     field("retry_after_resets", o.retry_after_resets);
     field("retry_after_spread", o.retry_after_spread);
+    field("total_time", o.total_time);
+    field("max_retry_after", o.max_retry_after);
+    field("healthy_after", o.healthy_after);
 }
 
 template <class Fields>
@@ -76,6 +80,7 @@ void list_options(Fields& field, retry::hedging_policy& o) {
     field("delay", o.delay);
     field("max_attempts", o.max_attempts);
     field("retry_after_spread", o.retry_after_spread);
+    field("max_retry_after", o.max_retry_after);
 }
 
 template <class Fields>
@@ -205,6 +210,10 @@ void read_json(const json_input<Json>& in, T& o) {
         // A retry_policy treats 0 as 1, but the author of a file may mean "no limit".
         if (o.max_attempts == 0)
             throw json_error(in.path_of("max_attempts"), "expected at least 1");
+    }
+    if constexpr (requires { o.total_time; }) {
+        if (o.total_time.count() == 0)
+            throw json_error(in.path_of("total_time"), R"(expected above 0, or "no_limit")");
     }
     // The message of find_bad begins with the name of the field.
     if (const char* const bad = o.find_bad())

@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// What retry_on.hpp and asio_retry.hpp share: exceptions as error values, and the short forms of their arguments.
+// What retry_on.hpp and asio_retry.hpp share: exceptions as error values.
 
-#include <cstdint>
 #include <exception>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
-#include <coterie/core/clock.hpp>
-#include <coterie/core/detail/start_number.hpp>
-#include <coterie/core/random.hpp>
+#include <coterie/adapt/detail/call_parts.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/error.hpp>
+#include <coterie/retry/result_traits.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -79,16 +77,6 @@ struct caught {
     std::exception_ptr thrown;
 };
 
-/// Returns the failure that an error is. `classify` is a function, or one error_class for all errors.
-template <class Classify, class E>
-retry::failure failure_of(Classify& classify, const E& error) {
-    if constexpr (std::is_same_v<std::remove_const_t<Classify>, retry::error_class>) {
-        return classify;
-    } else {
-        return classify(error);
-    }
-}
-
 template <class Classify, class... Exceptions>
 retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
     retry::failure f;
@@ -102,19 +90,6 @@ retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error
     return f;
 }
 
-/// Calls an operation, with the attempt if it takes one.
-template <class Operation>
-auto start_attempt(Operation& operation, [[maybe_unused]] retry::attempt a) {
-    if constexpr (std::is_invocable_v<Operation&, retry::attempt>) {
-        return operation(a);
-    } else {
-        return operation();
-    }
-}
-
-template <class Operation>
-using attempt_result = decltype(detail::start_attempt(std::declval<Operation&>(), {}));
-
 template <class T>
 concept awaitable = requires(T value) { value.await_resume(); } ||
                     requires(T value) { std::move(value).operator co_await(); } ||
@@ -125,21 +100,22 @@ concept awaitable = requires(T value) { value.await_resume(); } ||
 template <class Operation>
 concept is_no_coroutine_or_else_call_async_retry_on = !awaitable<attempt_result<Operation>>;
 
-/// A generator for jitter that is seeded at its first draw, so that a successful call needs no system call.
-class lazy_rng {
-public:
-    static constexpr std::uint64_t min() noexcept { return rng::min(); }
-    static constexpr std::uint64_t max() noexcept { return rng::max(); }
+/// An operation whose caller has been warned, so that the overload which warns can call the one which works.
+template <class Operation>
+struct warned_of {
+    static constexpr bool was_warned_of = true;
+    auto operator()(retry::attempt a) { return detail::start_attempt(operation, a); }
 
-    std::uint64_t operator()() noexcept {
-        if (!random_)
-            random_.emplace(coterie::detail::start_number("retry", 0, steady_clock::now()));
-        return (*random_)();
-    }
-
-private:
-    std::optional<rng> random_;
+    Operation operation;
 };
+
+template <class Result>
+concept optional_result = std::is_same_v<Result, std::optional<typename Result::value_type>>;
+
+/// For a function that throws its errors, an empty optional is a normal result.
+template <class Operation, class Result = attempt_result<Operation>>
+concept returns_errors = retry::detail::known_result<Result> && !optional_result<Result> &&
+                         !requires { std::remove_reference_t<Operation>::was_warned_of; };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
 

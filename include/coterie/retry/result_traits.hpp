@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// What adapt::with_retry() knows about the result of an operation. The traits of other libraries' results are in
+// adapt/abseil.hpp, adapt/grpc.hpp and adapt/httplib.hpp.
+
+#include <concepts>
+#include <optional>
+#include <string>
+#include <system_error>
+
+#include <coterie/core/expected.hpp>
+#include <coterie/retry/attempt.hpp>  // IWYU pragma: export
+#include <coterie/retry/classify.hpp>
+#include <coterie/retry/error.hpp>
+#include <coterie/retry/gate_outcome.hpp>  // IWYU pragma: export
+
+namespace coterie::inline COTERIE_DETAIL_ABI::retry {
+
+/// Specialise it for a result of your own, with three static functions.
+///
+/// - `bool is_ok(result)` says whether the attempt succeeded.
+/// - `failure classify(result)` gives the class of a failed result. It may take the `wall_time` as a second argument.
+/// - `Result refused(gate_kind)` makes the result of a call that a gate or the deadline allowed no attempt.
+///
+/// The error type of an `expected` needs only `classify`, and `refused` if it has no default constructor. If a result
+/// wraps its error, `error(result)` returns a reference to that, whose type then has the `classify`.
+template <class Result>
+struct result_traits {};
+
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+template <class Result>
+concept known_result = requires(const Result& r) { result_traits<Result>::is_ok(r); };
+
+template <class Result>
+concept refusable = requires { result_traits<Result>::refused(refused_by_deadline); };
+
+template <class Error>
+concept classified = requires(const Error& e) { result_traits<Error>::classify(e); };
+
+inline std::string refusal_text(gate_kind by) {
+    return std::string("no attempt was made: refused by the ") + describe(by);
+}
+
+}  // namespace detail
+
+template <>
+struct result_traits<std::errc> {
+    static bool is_ok(std::errc e) noexcept { return e == std::errc(); }
+    static failure classify(std::errc e) noexcept {
+        return classify_error_code(std::make_error_code(e));
+    }
+    static std::errc refused(gate_kind by) noexcept {
+        return by == refused_by_deadline ? std::errc::timed_out
+                                         : std::errc::device_or_resource_busy;
+    }
+};
+
+template <>
+struct result_traits<std::error_code> {
+    static bool is_ok(const std::error_code& e) noexcept { return !e; }
+    static failure classify(const std::error_code& e) noexcept { return classify_error_code(e); }
+    static std::error_code refused(gate_kind by) noexcept {
+        return std::make_error_code(result_traits<std::errc>::refused(by));
+    }
+};
+
+// An optional error is left out: there an empty result is the success, which must not be repeated.
+template <class T>
+    requires(!detail::classified<T>)
+struct result_traits<std::optional<T>> {
+    static bool is_ok(const std::optional<T>& r) noexcept { return r.has_value(); }
+    static failure classify(const std::optional<T>&) noexcept { return error_class::transient; }
+    static std::optional<T> refused(gate_kind) noexcept { return std::nullopt; }
+};
+
+template <class T, class E>
+struct result_traits<expected<T, E>> {
+    static bool is_ok(const expected<T, E>& r) noexcept { return r.has_value(); }
+    static const E& error(const expected<T, E>& r) noexcept { return r.error(); }
+    static expected<T, E> refused([[maybe_unused]] gate_kind by)
+        requires detail::refusable<E> || std::default_initializable<E>
+    {
+        if constexpr (detail::refusable<E>) {
+            return expected<T, E>(unexpect, result_traits<E>::refused(by));
+        } else {
+            return expected<T, E>(unexpect);
+        }
+    }
+};
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// retry_forms_test.cpp checks what gates, budgets and observers see of this form.
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include <coterie/adapt/retry_on.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/core/test_environment.hpp>
+#include <coterie/retry/token_bucket.hpp>
+
+#include "adapt/queue_status.hpp"
+#include "support/catch.hpp"
+
+using namespace coterie;
+using retry::error_class;
+using retry::stop_reason;
+using test::queue_status;
+
+namespace {
+
+std::error_code refused_twice(retry::attempt a) {
+    return a.number < 3 ? std::make_error_code(std::errc::connection_refused) : std::error_code();
+}
+
+struct error_texts : retry::no_observer {
+    void on_error(const std::string& error, retry::failed_attempt) { seen.push_back(error); }
+
+    std::vector<std::string> seen;
+};
+
+}  // namespace
+
+TEST_CASE("with_retry returns the operation's own result, on the real clock by default") {
+    const retry::retry_policy<> policy{.backoff = {.cap = std::chrono::microseconds(10)}};
+    retry::call_report report;
+    CHECK(adapt::with_retry(policy, refused_twice, {.report = &report}) == std::error_code());
+    CHECK(report.attempts == 3);
+    CHECK(report.reason == std::nullopt);
+    CHECK(adapt::with_retry({.max_attempts = 1}, refused_twice) == std::errc::connection_refused);
+
+    const auto poll = [](retry::attempt a) {
+        return a.number < 4 ? std::nullopt : std::optional(std::make_unique<int>(7));
+    };
+    CHECK(*adapt::with_retry(policy, poll).value() == 7);
+}
+
+TEST_CASE("with_retry repeats a timeout only for an idempotent call, and remembers it") {
+    const test_environment env(1);
+    const auto create = [](retry::attempt a) -> expected<void, std::errc> {
+        return coterie::unexpected(a.number == 1 ? std::errc::timed_out : std::errc::file_exists);
+    };
+    retry::call_report report;
+    CHECK(adapt::with_retry(env, {}, create, {.report = &report}).error() == std::errc::timed_out);
+    CHECK(report.reason == stop_reason::not_idempotent);
+    CHECK(report.may_be_done);
+
+    CHECK(adapt::with_retry(env, {.is_idempotent = true}, create, {.report = &report}).error() ==
+          std::errc::file_exists);
+    CHECK(report.attempts == 2);
+    CHECK(report.may_be_done);
+
+    CHECK_FALSE(adapt::with_retry(env, {}, refused_twice, {.report = &report}));
+    CHECK_FALSE(report.may_be_done);
+}
+
+TEST_CASE("an observer of with_retry gets the errors of an expected") {
+    const auto fail = [](retry::attempt a) -> expected<int, std::string> {
+        return coterie::unexpected(std::to_string(a.number));
+    };
+    error_texts texts;
+    const adapt::retry_options<retry::pipeline<>, retry::no_budget, error_texts> options{.observer =
+                                                                                             texts};
+    CHECK(
+        adapt::with_retry(test_environment(1), {}, fail, error_class::transient, options).error() ==
+        "4");
+    CHECK(texts.seen == std::vector<std::string>{"1", "2", "3", "4"});
+}
+
+TEST_CASE("a trait adds a result, and the server's wish outlasts another class") {
+    const test_environment env(1);
+    const auto push = [] { return queue_status(std::chrono::hours(2)); };
+    const auto pop = [&]() -> expected<int, queue_status> { return coterie::unexpected(push()); };
+    retry::call_report report;
+    SECTION("as the result") {
+        CHECK(adapt::with_retry(env, {}, push, {.report = &report}).wait.count() > 0);
+    }
+    SECTION("as an error") { CHECK_FALSE(adapt::with_retry(env, {}, pop, {.report = &report})); }
+    SECTION("with another class") {
+        CHECK_FALSE(adapt::with_retry(env, {}, pop, error_class::transient, {.report = &report}));
+    }
+    CHECK(report.attempts == 1);
+    CHECK(report.reason == stop_reason::pushback);
+    CHECK(report.retry_after == std::chrono::hours(2));
+    CHECK(env.elapsed().count() == 0);
+}
+
+TEST_CASE("a call without an attempt never looks like a success") {
+    const test_environment env(1);
+    retry::call_report report;
+    const adapt::retry_options<> late{.until = retry::deadline(env.now()), .report = &report};
+    CHECK(adapt::with_retry(env, {}, refused_twice, late) == std::errc::timed_out);
+    CHECK(report.attempts == 0);
+    CHECK(report.refused_by == retry::refused_by_deadline);
+    CHECK_FALSE(report.may_be_done);
+    CHECK_FALSE(adapt::with_retry(env, {}, [] { return std::optional(1); }, late));
+    CHECK(adapt::with_retry(
+              env, {}, [] { return expected<int, std::error_code>(); }, late)
+              .error() == std::errc::timed_out);
+}
+
+TEST_CASE("a gate that refuses a retry leaves the last result, and adds no attempt") {
+    const test_environment env(1);
+    retry::token_bucket bucket({.per_second = 0.001, .burst = 1}, env.now());
+    retry::pipeline gates{retry::rate_gate{bucket}};
+    retry::call_report report;
+    const adapt::retry_options<decltype(gates)> options{.gates = gates, .report = &report};
+    CHECK(adapt::with_retry(env, {}, refused_twice, options) == std::errc::connection_refused);
+    CHECK(report.attempts == 1);
+    CHECK(report.refused_by == retry::gate_kind::rate);
+    CHECK(adapt::with_retry(env, {}, refused_twice, options) == std::errc::device_or_resource_busy);
+    CHECK(report.attempts == 0);
+}
+
+TEST_CASE("an attempt that is cut off may have taken effect") {
+    const test_environment env(1);
+    retry::call_report report;
+    SECTION("by an exception") {
+        const auto fail = []() -> std::errc { throw std::runtime_error("bad response"); };
+        CHECK_THROWS_AS(adapt::with_retry(env, {}, fail, {.report = &report}), std::runtime_error);
+        CHECK(report.reason == stop_reason::permanent_error);
+    }
+    SECTION("by a cancellation") {
+        const auto fail = [] { return std::errc::operation_canceled; };
+        CHECK(adapt::with_retry(env, {}, fail, {.report = &report}) == fail());
+        CHECK(report.reason == stop_reason::cancelled);
+    }
+    CHECK(report.attempts == 1);
+    CHECK(report.may_be_done);
+}
+
+TEST_CASE("retry_on writes the report before it rethrows") {
+    retry::call_report report;
+    const auto fail = [] { throw std::runtime_error("503"); };
+    CHECK_THROWS_AS(
+        adapt::retry_on<std::runtime_error>(test_environment(1), retry::retry_policy<>(), fail,
+                                            error_class::transient, {.report = &report}),
+        std::runtime_error);
+    CHECK(report.attempts == 4);
+    CHECK(report.reason == stop_reason::attempts_exhausted);
+    CHECK_FALSE(report.may_be_done);
+}
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+TEST_CASE("retry_on retries exceptions alone, and returns a failed expected at once") {
+    const auto fail = [](retry::attempt a) -> expected<int, unsigned> {
+        if (a.number == 1) throw std::runtime_error("503");
+        return coterie::unexpected(a.number);
+    };
+    CHECK(adapt::retry_on<std::runtime_error>(test_environment(1), retry::retry_policy<>(), fail)
+              .error() == 2);
+}
+#pragma GCC diagnostic pop

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: BSL-1.0
+
+#include <chrono>
+#include <optional>
+#include <vector>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/core/test_environment.hpp>
+#include <coterie/retry/backoff.hpp>
+#include <coterie/retry/deadline.hpp>
+#include <coterie/retry/error.hpp>
+#include <coterie/retry/hedging_policy.hpp>
+#include <coterie/retry/retry_call.hpp>
+#include <coterie/retry/retry_state.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+using retry::error_class;
+using retry::stop_reason;
+using std::chrono::hours;
+using std::chrono::nanoseconds;
+using std::chrono::seconds;
+
+namespace {
+
+using doubling = retry::exponential_backoff<retry::no_jitter>;
+using exact_policy = retry::retry_policy<doubling>;
+
+constexpr doubling quick{.base = seconds(1), .cap = seconds(8)};
+constexpr doubling slow{.base = seconds(30), .cap = seconds(90)};
+
+struct own_backoff {
+    using state_type = int;
+    nanoseconds next(int&, auto&) const { return delay; }
+    friend bool operator==(const own_backoff&, const own_backoff&) = default;
+
+    nanoseconds delay;
+};
+
+template <class Backoff = doubling>
+expected<nanoseconds, stop_reason> throttled_wait(const retry::retry_policy<Backoff>& policy,
+                                                  std::optional<nanoseconds> asked = {}) {
+    retry::retry_state call(policy, steady_time());
+    const auto at = call.on_failure(steady_time(), error_class::throttled, asked, rng(1));
+    if (!at) return coterie::unexpected(at.error());
+    return at->time_since_epoch();
+}
+
+/// Returns the wait after each attempt, which fails after the given time. Both are in seconds.
+std::vector<int> waits_after(const exact_policy& policy, const std::vector<int>& lengths) {
+    steady_time now;
+    retry::retry_state call(policy, now);
+    std::vector<int> waits;
+    for (const int length : lengths) {
+        const steady_time failed = now + seconds(length);
+        now = call.on_failure(failed, error_class::transient, {}, rng(1)).value();
+        waits.push_back(static_cast<int>((now - failed) / seconds(1)));
+    }
+    return waits;
+}
+
+}  // namespace
+
+TEST_CASE("throttled follows each later backoff, also in a copy") {
+    const auto check = []<class Backoff>(const Backoff& first, const Backoff& later) {
+        const retry::retry_policy<Backoff> shared{.backoff = first};
+        auto copy = shared;
+        copy.backoff = later;
+        CHECK(shared.throttled == first);
+        CHECK(throttled_wait(copy) == throttled_wait<Backoff>({.backoff = later}));
+        CHECK(throttled_wait(copy) != throttled_wait(shared));
+    };
+    check(quick, slow);
+    check(retry::constant_backoff<>{.delay = seconds(1)}, {.delay = hours(1)});
+    check(retry::linear_backoff<>{.base = seconds(1)}, {.base = hours(1)});
+    check(retry::decorrelated_jitter{.base = seconds(1)}, {.base = hours(1)});
+    check(own_backoff{seconds(1)}, {hours(1)});
+}
+
+TEST_CASE("a throttled backoff that was set stays, even if it equals the first backoff") {
+    exact_policy policy{.backoff = slow};
+    SECTION("at construction") { policy = {.backoff = slow, .throttled = slow}; }
+    SECTION("by assignment") { policy.throttled = policy.backoff; }
+    SECTION("by one field") { policy.throttled.cap = hours(1); }
+    policy.backoff = quick;
+    CHECK(throttled_wait(policy) == seconds(30));
+}
+
+TEST_CASE("a policy is valid once its invalid backoff is replaced") {
+    exact_policy policy{.backoff = {.base = seconds(0)}};
+    policy.backoff = quick;
+    CHECK(policy.find_bad() == nullptr);
+}
+
+TEST_CASE("a server cannot impose more than max_retry_after") {
+    exact_policy policy{.backoff = quick, .retry_after_spread = 0};
+    CHECK(throttled_wait(policy, hours(1)) == hours(1));
+    CHECK(throttled_wait(policy, seconds(3601)) == coterie::unexpected(stop_reason::pushback));
+    CHECK(throttled_wait(policy, no_limit) == coterie::unexpected(stop_reason::pushback));
+
+    SECTION("without the limit") {
+        policy.max_retry_after = no_limit;
+        CHECK(throttled_wait(policy, hours(5)) == hours(5));
+    }
+    SECTION("a wait that the policy cuts short is within the limit") {
+        policy.max_retry_after_excess = seconds(5);
+        CHECK(throttled_wait(policy, hours(5)) == seconds(6));
+    }
+    SECTION("a wait within the backoff imposes nothing") {
+        policy.backoff = {.base = hours(6)};
+        CHECK(throttled_wait(policy, hours(5)) == hours(6));
+    }
+    SECTION("the deadline is the first reason") {
+        policy.total_time = hours(2);
+        CHECK(throttled_wait(policy, hours(5)) == coterie::unexpected(stop_reason::deadline));
+    }
+}
+
+TEST_CASE("a hedged call gives up on a wait beyond max_retry_after") {
+    retry::hedge_budget budget;
+    retry::hedge_state patient({}, steady_time(), {}, budget);
+    CHECK(patient.on_failure(steady_time(), error_class::throttled, hours(1)));
+    retry::hedge_state lost({}, steady_time(), {}, budget);
+    CHECK_FALSE(lost.on_failure(steady_time(), error_class::throttled, seconds(3601)));
+}
+
+TEST_CASE("a call ends with its total time or its deadline, and reports the server's wish") {
+    const test_environment env(1);
+    const exact_policy policy{
+        .backoff = quick, .max_attempts = retry::unlimited_attempts, .total_time = seconds(10)};
+    std::vector<nanoseconds> remaining;
+    const auto fail = [&](retry::attempt a) -> expected<int, int> {
+        remaining.push_back(a.remaining);
+        return coterie::unexpected(429);
+    };
+    const auto classify = [](int) {
+        return retry::failure(error_class::throttled, nanoseconds(5));
+    };
+
+    const auto ended = retry::retry_call(policy, {}, env, fail, classify).error();
+    CHECK(ended ==
+          retry::retry_error<int>{.error = 429, .reason = stop_reason::deadline, .attempts = 4});
+    CHECK(ended.retry_after == nanoseconds(5));
+    CHECK(remaining == std::vector<nanoseconds>{seconds(10), seconds(9), seconds(7), seconds(3)});
+
+    const auto soon = retry::deadline::in(seconds(2), env.now());
+    CHECK(retry::retry_call(policy, soon, env, fail, classify).error().attempts == 2);
+    const auto late = retry::deadline::in(hours(2), env.now());
+    CHECK(retry::retry_call(policy, late, env, fail, classify).error().attempts == 4);
+}
+
+TEST_CASE("the backoff starts anew after a healthy attempt") {
+    const std::vector lengths{0, 0, 59, 60, 0, 86'400, 0};
+    CHECK(waits_after({.backoff = quick, .max_attempts = retry::unlimited_attempts}, lengths) ==
+          std::vector{1, 2, 4, 1, 2, 1, 2});
+    CHECK(waits_after({.backoff = quick, .max_attempts = 9, .healthy_after = hours(1)}, lengths) ==
+          std::vector{1, 2, 4, 8, 8, 1, 2});
+    CHECK(waits_after({.backoff = quick, .max_attempts = 9}, lengths) ==
+          std::vector{1, 2, 4, 8, 8, 8, 8});
+}
+
+TEST_CASE("a long backoff is no healthy period") {
+    CHECK(waits_after({.backoff = slow, .max_attempts = retry::unlimited_attempts}, {0, 0, 0, 0}) ==
+          std::vector{30, 60, 90, 90});
+}
