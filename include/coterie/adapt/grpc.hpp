@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// gRPC: with_retry() takes grpc::Status. Link coterie::grpc.
+//
+//   const grpc::Status status = adapt::with_retry(policy, adapt::grpc_call([&](grpc::ClientContext& context) {
+//       return stub->Greet(&context, request, &response);
+//   }));
+
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include <grpc/support/time.h>
+#include <grpcpp/client_context.h>
+#include <grpcpp/support/status.h>
+
+#include <coterie/adapt/detail/result_attempts.hpp>
+#include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
+#include <coterie/core/clock.hpp>
+#include <coterie/retry/classify.hpp>
+
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
+
+/// An operation for with_retry() that gives each attempt a new context, and obeys `grpc-retry-pushback-ms`.
+///
+/// `Rpc` takes a `grpc::ClientContext&`, whose deadline is that of the call, and returns a grpc::Status. Thread safety:
+/// none.
+template <class Rpc>
+class grpc_call : public detail::protocol_call {
+public:
+    explicit grpc_call(Rpc rpc) : rpc_(std::move(rpc)) {}
+
+    /// Makes one attempt.
+    grpc::Status operator()(retry::attempt attempt) {
+        grpc::ClientContext context;
+        if (attempt.until.exists()) {
+            // A deadline on the monotonic clock does not move when the wall clock steps.
+            const auto remaining = gpr_time_from_nanos(attempt.remaining.count(), GPR_TIMESPAN);
+            context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), remaining));
+        }
+        grpc::Status status = rpc_(context);
+        if (!status.ok()) pushback_ = pushback_of(context);
+        return status;
+    }
+
+    /// Returns the failure that the status of the last attempt is.
+    [[nodiscard]] retry::failure classify(const grpc::Status& status, wall_time) const {
+        return retry::classify_grpc_code(status.error_code(), pushback_);
+    }
+
+private:
+    static std::optional<std::chrono::nanoseconds> pushback_of(const grpc::ClientContext& context) {
+        const auto& trailers = context.GetServerTrailingMetadata();
+        const auto found = trailers.find("grpc-retry-pushback-ms");
+        if (found == trailers.end()) return std::nullopt;
+        return retry::parse_grpc_pushback({found->second.data(), found->second.size()});
+    }
+
+    Rpc rpc_;
+    std::optional<std::chrono::nanoseconds> pushback_;
+};
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <>
+struct coterie::retry::result_traits<grpc::Status> {
+    static bool is_ok(const grpc::Status& status) { return status.ok(); }
+    static failure classify(const grpc::Status& status) {
+        return classify_grpc_code(status.error_code());
+    }
+    static grpc::Status refused(gate_kind by) {
+        const auto code = by == refused_by_deadline ? grpc::DEADLINE_EXCEEDED : grpc::UNAVAILABLE;
+        return {code, detail::refusal_text(by)};
+    }
+};

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// with_retry against a real HTTP server. The backoff passes in a test_environment, so its length can be checked.
+
+#include <atomic>
+#include <chrono>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include <httplib.h>
+
+#include <coterie/adapt/httplib.hpp>
+#include <coterie/core/test_environment.hpp>
+
+#include "support/catch.hpp"
+
+using namespace coterie;
+using retry::stop_reason;
+
+namespace {
+
+/// A server whose handler the test gives, and a client of it.
+struct scripted_site {
+    explicit scripted_site(httplib::Server::Handler respond) {
+        const auto counted = [this, respond = std::move(respond)](const auto& in, auto& out) {
+            ++requests;
+            respond(in, out);
+        };
+        server.Get(".*", counted).Put(".*", counted).Post(".*", counted);
+        REQUIRE(port > 0);
+        listener = std::jthread([this] { server.listen_after_bind(); });
+        while (!server.is_running()) std::this_thread::yield();
+    }
+    scripted_site(const scripted_site&) = delete;
+    scripted_site& operator=(const scripted_site&) = delete;
+    ~scripted_site() { stop(); }
+
+    void stop() {
+        server.stop();
+        listener = {};
+    }
+
+    httplib::Result call(const char* method, const retry::retry_policy<>& policy = {}) {
+        return adapt::with_retry(env, policy, adapt::http_call(client, method, "/"),
+                                 {.report = &report});
+    }
+
+    httplib::Server server;
+    int port = server.bind_to_any_port("127.0.0.1");
+    httplib::Client client{"127.0.0.1", port};
+    std::atomic<int> requests = 0;
+    test_environment env{1};
+    retry::call_report report;
+    std::jthread listener;
+};
+
+httplib::Server::Handler responding(int status, const char* retry_after = nullptr) {
+    return [=](const httplib::Request&, httplib::Response& out) {
+        out.status = status;
+        if (retry_after != nullptr) out.set_header("Retry-After", retry_after);
+    };
+}
+
+}  // namespace
+
+TEST_CASE("a server error is retried only if the method or the policy is idempotent") {
+    const int status = GENERATE(500, 502, 503, 504);
+    scripted_site s(responding(status));
+    CHECK(s.call("POST")->status == status);
+    CHECK(s.requests.exchange(0) == 1);
+    CHECK(s.report.may_be_done);
+    CHECK(s.call("POST", {.is_idempotent = true})->status == status);
+    CHECK(s.requests.exchange(0) == 4);
+    CHECK(s.call("PUT")->status == status);
+    CHECK(s.requests.exchange(0) == 4);
+
+    // A Result does not show its method.
+    CHECK(adapt::with_retry(s.env, {}, [&] { return s.client.Get("/"); })->status == status);
+    CHECK(s.requests == 1);
+}
+
+TEST_CASE("a success, a redirect and a client error are returned at once") {
+    const int status = GENERATE(200, 304, 404);
+    scripted_site s(responding(status));
+    CHECK(s.call("GET")->status == status);
+    CHECK(s.requests == 1);
+    CHECK(s.report.reason.has_value() == (status == 404));
+}
+
+TEST_CASE("a throttled POST is sent again, whole, after Retry-After") {
+    scripted_site s([&s](const httplib::Request& in, httplib::Response& out) {
+        responding(s.requests < 3 ? 429 : 201, "30")(in, out);
+        out.set_content(in.get_header_value("Content-Type") + in.body, "text/plain");
+    });
+    adapt::http_call post(s.client, "POST", "/", {{"Content-Type", "application/json"}}, "[1]");
+    const httplib::Result result = adapt::with_retry(s.env, {.retry_after_spread = 0}, post);
+    CHECK(result->status == 201);
+    CHECK(result->body == "application/json[1]");
+    CHECK(s.env.elapsed() == std::chrono::seconds(2 * 30));
+}
+
+TEST_CASE("a far date in Retry-After ends the call, by the environment's wall clock") {
+    scripted_site s(responding(503, "Fri, 01 Jan 2100 00:00:00 GMT"));
+    const std::chrono::sys_days date = std::chrono::year(2100) / 1 / 1;
+    SECTION("with http_call") { CHECK(s.call("GET")->status == 503); }
+    SECTION("with a function") {
+        const auto get = [&] { return s.client.Get("/"); };
+        CHECK(adapt::with_retry(s.env, {}, get, {.report = &s.report})->status == 503);
+    }
+    CHECK(s.report.reason == stop_reason::pushback);
+    CHECK(s.report.retry_after == date - s.env.wall_clock().now());
+}
+
+TEST_CASE("a POST is retried while nothing listens") {
+    scripted_site s(responding(200));
+    s.stop();
+    CHECK(s.call("POST").error() == httplib::Error::Connection);
+    CHECK(s.report.attempts == 4);
+    CHECK_FALSE(s.report.may_be_done);
+}
+
+TEST_CASE("a POST is not repeated for an error behind its redirect") {
+    scripted_site target(responding(429));
+    scripted_site s([&](const httplib::Request&, httplib::Response& out) {
+        out.set_redirect("http://127.0.0.1:" + std::to_string(target.port) + "/receipt", 303);
+    });
+    s.client.set_follow_location(true);
+    SECTION("the target throttles") { CHECK(s.call("POST")->status == 429); }
+    SECTION("the target throttles a plain function") {
+        const auto post = [&] { return s.client.Post("/", "1", "text/plain"); };
+        CHECK(adapt::with_retry(s.env, {}, post, {.report = &s.report})->status == 429);
+    }
+    SECTION("the target is down") {
+        target.stop();
+        CHECK(s.call("POST").error() == httplib::Error::Connection);
+    }
+    CHECK(s.requests == 1);
+    CHECK(s.report.may_be_done);
+}
+
+TEST_CASE("the total time ends a request that hangs, and does not limit the next one") {
+    std::atomic<bool> is_released = false;
+    scripted_site s([&](const httplib::Request&, httplib::Response&) {
+        is_released.wait(false);
+        std::this_thread::sleep_for(std::chrono::milliseconds(400));
+    });
+    s.client.set_read_timeout(std::chrono::hours(1));
+    CHECK_FALSE(s.call("POST", {.total_time = std::chrono::milliseconds(200)}));
+    CHECK(s.report.reason == stop_reason::not_idempotent);
+    is_released = true;
+    is_released.notify_all();
+    CHECK(s.client.Get("/"));
+    CHECK(s.call("POST", {.total_time = std::chrono::years(100)}));
+    CHECK_FALSE(s.call("GET", {.total_time = std::chrono::seconds(0)}));
+}
