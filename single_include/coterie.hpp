@@ -26682,7 +26682,8 @@ constexpr Backoff inherit(Backoff backoff) {
 }
 
 template <class Backoff>
-concept comparable_copy = std::copy_constructible<Backoff> && std::equality_comparable<Backoff>;
+concept comparable_copy =
+    std::is_trivially_copy_constructible_v<Backoff> && std::equality_comparable<Backoff>;
 
 struct not_kept {
     explicit constexpr not_kept(const auto&) noexcept {}
@@ -26704,7 +26705,11 @@ constexpr bool follows_backoff(const Policy& policy) {
     if constexpr (has_origin<backoff>) {
         if (!policy.throttled.origin.is_inherited) return false;
     }
-    if constexpr (comparable_copy<backoff>) return policy.throttled == policy.initial_backoff;
+    if constexpr (comparable_copy<backoff>) {
+
+        return policy.throttled == policy.initial_backoff &&
+               policy.backoff != policy.initial_backoff;
+    }
     return false;
 }
 
@@ -26731,6 +26736,8 @@ struct retry_policy {
 
     std::chrono::nanoseconds total_time = no_limit;
 
+    std::chrono::nanoseconds attempt_timeout = no_limit;
+
     std::chrono::nanoseconds max_retry_after = std::chrono::hours(1);
 
     std::chrono::nanoseconds healthy_after = automatic;
@@ -26751,6 +26758,8 @@ struct retry_policy {
             return "max_retry_after_excess: expected 0 to coterie::no_limit";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
         if (total_time.count() < 0) return "total_time: expected 0 to coterie::no_limit";
+        if (attempt_timeout.count() <= 0)
+            return "attempt_timeout: expected above 0, up to coterie::no_limit";
         if (max_retry_after.count() < 0) return "max_retry_after: expected 0 to coterie::no_limit";
         if (healthy_after.count() <= 0 && healthy_after != automatic)
             return "healthy_after: expected above 0, up to coterie::no_limit";
@@ -26867,7 +26876,7 @@ public:
     [[nodiscard]] constexpr deadline until() const noexcept { return deadline_; }
 
     [[nodiscard]] constexpr std::chrono::nanoseconds remaining() const noexcept {
-        return deadline_.remaining(attempt_at_);
+        return std::min(deadline_.remaining(attempt_at_), policy_->attempt_timeout);
     }
 
 private:
@@ -26946,7 +26955,8 @@ constexpr bool retry_state<Backoff, Budget, Observer>::was_healthy(steady_time n
     if (period == automatic) {
 
         if (policy_->max_attempts != unlimited_attempts) return false;
-        period = std::chrono::minutes(1);
+
+        period = std::chrono::minutes(10);
     }
     return now >= saturating_add(attempt_at_, period);
 }
@@ -27043,14 +27053,7 @@ struct retry_error {
 
     bool may_be_done = false;
 
-    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
-
-    friend constexpr bool operator==(const retry_error& a, const retry_error& b)
-        requires requires { a.error == b.error; }
-    {
-        return a.error == b.error && a.reason == b.reason && a.attempts == b.attempts &&
-               a.may_be_done == b.may_be_done;
-    }
+    friend bool operator==(const retry_error&, const retry_error&) = default;
 };
 
 struct call_report {
@@ -27332,10 +27335,6 @@ public:
 
     [[nodiscard]] constexpr bool may_be_done() const noexcept {
         return is_outcome_unknown_ || retries_.may_be_done();
-    }
-
-    [[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> retry_after() const noexcept {
-        return retry_after_;
     }
 
 private:
@@ -28282,7 +28281,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
     }
 }
 
-[[nodiscard]] inline error_class classify_error_code(const std::error_code& error) noexcept {
+[[nodiscard]] inline error_class classify_error_code(std::error_code error) noexcept {
+
+    if (std::string_view(error.category().name()) == "asio.system")
+        error.assign(error.value(), std::system_category());
     using enum std::errc;
     const auto is_one_of = [&](auto... conditions) { return ((error == conditions) || ...); };
     if (is_one_of(operation_canceled)) return error_class::cancelled;
@@ -29923,7 +29925,7 @@ constexpr To succeeded(Result& result) {
 template <class Failed>
 constexpr unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
     return unexpected(retry_error<Failed>{std::move(last), *call.reason(), call.current().number,
-                                          call.may_be_done(), call.retry_after()});
+                                          call.may_be_done()});
 }
 
 template <class Failed>
@@ -30492,11 +30494,12 @@ struct result_traits<std::errc> {
     }
 };
 
-template <>
-struct result_traits<std::error_code> {
+template <std::convertible_to<std::error_code> Code>
+    requires std::convertible_to<std::error_code, Code> && requires(Code code) { code.category(); }
+struct result_traits<Code> {
     static bool is_ok(const std::error_code& e) noexcept { return !e; }
     static failure classify(const std::error_code& e) noexcept { return classify_error_code(e); }
-    static std::error_code refused(gate_kind by) noexcept {
+    static Code refused(gate_kind by) noexcept {
         return std::make_error_code(result_traits<std::errc>::refused(by));
     }
 };
@@ -30505,7 +30508,7 @@ template <class T>
     requires(!detail::classified<T>)
 struct result_traits<std::optional<T>> {
     static bool is_ok(const std::optional<T>& r) noexcept { return r.has_value(); }
-    static failure classify(const std::optional<T>&) noexcept { return error_class::transient; }
+    static failure classify(const std::optional<T>&) noexcept { return error_class::ambiguous; }
     static std::optional<T> refused(gate_kind) noexcept { return std::nullopt; }
 };
 
@@ -31343,9 +31346,7 @@ void put_value_text(text_writer& out, const library_type<"retry::retry_error"> a
     if (x.attempts == 0) return out(x.reason, " before the first attempt");
     put_error(out, x.error);
     out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
-        x.may_be_done ? "; may be done" : "");
-    if (x.retry_after && x.retry_after->count() > 0) out("; asked to wait ", *x.retry_after);
-    out(")");
+        x.may_be_done ? "; may be done)" : ")");
 }
 
 void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {
@@ -31473,6 +31474,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 struct protocol_call {
     static constexpr bool is_idempotent() noexcept { return false; }
+    static constexpr bool may_be_done() noexcept { return false; }
 };
 
 struct by_traits {};
@@ -31494,8 +31496,9 @@ const auto* error_in(const Result& result) {
 template <class Operation, class Error>
 auto known_failure(Operation& operation, const Error& error, const auto& wall) {
     using traits = retry::result_traits<Error>;
-    if constexpr (std::derived_from<Operation, protocol_call>) {
-        return operation.classify(error, wall.now());
+    if constexpr (std::derived_from<Operation, protocol_call> &&
+                  requires { operation.classify(error); }) {
+        return operation.classify(error);
     } else if constexpr (requires { traits::classify(error, wall.now()); }) {
         return retry::failure(traits::classify(error, wall.now()));
     } else if constexpr (retry::detail::classified<Error>) {
@@ -31503,23 +31506,25 @@ auto known_failure(Operation& operation, const Error& error, const auto& wall) {
     }
 }
 
-template <class Classify>
-retry::failure chosen_failure(Classify& classify, auto& operation, const auto& error,
+template <class Classify, class Operation>
+retry::failure chosen_failure(Classify& classify, Operation& operation, const auto& error,
                               const auto& wall) {
     constexpr bool is_known =
         !std::is_void_v<decltype(detail::known_failure(operation, error, wall))>;
     constexpr bool is_given = !std::is_same_v<Classify, by_traits>;
-    static_assert(
-        is_known || is_given,
-        "with_retry cannot tell which errors of this type are safe to retry. As the next argument, "
-        "pass "
-        "retry::error_class::transient to retry all, or a function that classifies an error");
+    static_assert(is_known || is_given,
+                  "with_retry cannot tell which errors of this type are safe to retry. As the "
+                  "next argument, pass a function that classifies an error, or "
+                  "retry::error_class::transient if the operation may run twice");
     retry::failure f;
     if constexpr (is_known) f = detail::known_failure(operation, error, wall);
     if constexpr (is_given) {
 
         const retry::failure given = detail::failure_of(classify, error);
         f = {given.what, given.retry_after ? given.retry_after : f.retry_after};
+    }
+    if constexpr (std::derived_from<Operation, protocol_call>) {
+        if (operation.may_be_done()) f.what = retry::error_class::ambiguous;
     }
     return f;
 }
@@ -31531,7 +31536,8 @@ Result attempt_results(const auto&, const auto&, const auto&, Operation& operati
     static_assert(
         retry::detail::known_result<Result>,
         "with_retry does not know this result. Include adapt/abseil.hpp, adapt/grpc.hpp or "
-        "adapt/httplib.hpp, or specialise retry::result_traits. For exceptions, use retry_on");
+        "adapt/httplib.hpp, or specialise retry::result_traits. For exceptions, use retry_on. "
+        "In place of an optional error, return the error or an expected");
     static_assert(retry::detail::refusable<Result> || !retry::detail::known_result<Result>,
                   "with_retry needs an error for a call that gets no attempt. Define "
                   "retry::result_traits<Error>::refused(retry::gate_kind)");

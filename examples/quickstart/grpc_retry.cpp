@@ -33,6 +33,7 @@ constexpr retry::retry_policy<> policy{
     .max_attempts = retry::unlimited_attempts,
     .is_idempotent = true,
     .total_time = std::chrono::seconds(30),
+    .attempt_timeout = std::chrono::seconds(2),
 };
 
 bool greet(Greeter::Stub& stub, retry::ratio_budget& budget, const char* name) {

@@ -161,7 +161,7 @@ net::awaitable<void> call(service& s, policy p, returning operation) {
         s.log.events.push_back("value " + std::to_string(**result));
         co_return;
     }
-    const auto& [last, reason, attempts, may_be_done, retry_after] = result.error();
+    const auto& [last, reason, attempts, may_be_done] = result.error();
     s.log.events.push_back((last.error ? std::to_string(*last.error) : describe(last.refused_by)) +
                            " after " + std::to_string(attempts) + ": " + describe(reason) +
                            (may_be_done ? "?" : ""));
@@ -385,4 +385,19 @@ TEST_CASE("the adapters back off in the time of a test environment") {
     CHECK(statuses == std::vector(3, 200));
     CHECK(log.events == strings(6, "503"));
     CHECK(env.elapsed() == 6 * hours(24));
+}
+
+TEST_CASE("with_retry knows the errors of Asio") {
+    const auto attempts = [](adapt::detail::asio_error_code error, bool is_idempotent) {
+        retry::call_report report;
+        const auto fail = [&] { return error; };
+        CHECK(adapt::with_retry(test_environment(1), {.is_idempotent = is_idempotent}, fail,
+                                {.report = &report}) == error);
+        return report.attempts;
+    };
+    CHECK(attempts({}, true) == 1);
+    CHECK(attempts(net::error::connection_refused, false) == 4);
+    CHECK(attempts(net::error::eof, false) == 1);
+    CHECK(attempts(net::error::eof, true) == 4);
+    CHECK(attempts(net::error::operation_aborted, true) == 1);
 }

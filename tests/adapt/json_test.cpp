@@ -183,14 +183,16 @@ TEST_CASE("a retry policy is read from JSON") {
 
 TEST_CASE("the time limits of a retry policy are read from JSON") {
     const auto p = parsed<retry::retry_policy<>>(
-        R"({"total_time": "30s", "max_retry_after": "no_limit", "healthy_after": "5min"})");
+        R"({"total_time": "30s", "attempt_timeout": "2s",
+            "max_retry_after": "no_limit", "healthy_after": "5min"})");
+    CHECK(p.attempt_timeout == seconds(2));
     CHECK(p.total_time == seconds(30));
     CHECK(p.max_retry_after == nanoseconds::max());
     CHECK(p.healthy_after == minutes(5));
     CHECK(parsed<retry::hedging_policy>(R"({"max_retry_after": "2s"})").max_retry_after ==
           seconds(2));
     CHECK(error_of<retry::retry_policy<>>(R"({"total_time": "0s"})") ==
-          R"(total_time: expected above 0, or "no_limit")");
+          R"(total_time: expected above min_attempt_time, or "no_limit")");
 }
 
 TEST_CASE("throttled follows a later backoff unless the file has set it") {

@@ -109,6 +109,7 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
     CHECK_NO_LIMIT(ttl, retry::ratio_budget::options{.min_per_second = 0});
     CHECK_NO_LIMIT(min_attempt_time, retry::retry_policy<>{});
     CHECK_NO_LIMIT(max_retry_after_excess, retry::retry_policy<>{});
+    CHECK_NO_LIMIT(attempt_timeout, retry::retry_policy<>{});
     CHECK_NO_LIMIT(total_time, retry::retry_policy<>{});
     CHECK_NO_LIMIT(max_retry_after, retry::retry_policy<>{});
     CHECK_NO_LIMIT(healthy_after, retry::retry_policy<>{});

@@ -261,8 +261,6 @@ TEST_CASE("errors print the same text in all four ways") {
            "wrong length at position 7");
     prints(retry::retry_error<int>{503, attempts_exhausted, 4, true},
            "503 (attempts exhausted after 4 attempts; may be done)");
-    prints(retry::retry_error<int>{429, deadline, 1, false, std::chrono::seconds(30)},
-           "429 (deadline would be exceeded after 1 attempt; asked to wait 30s)");
     prints(retry::retry_error<int>{0, cancelled, 0}, "cancelled before the first attempt");
     prints(retry::retry_error<own_errc>{own_errc::busy, cancelled, 1},
            "busy (cancelled after 1 attempt)");

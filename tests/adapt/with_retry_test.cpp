@@ -48,7 +48,10 @@ TEST_CASE("with_retry returns the operation's own result, on the real clock by d
     const auto poll = [](retry::attempt a) {
         return a.number < 4 ? std::nullopt : std::optional(std::make_unique<int>(7));
     };
-    CHECK(*adapt::with_retry(policy, poll).value() == 7);
+    CHECK(*adapt::with_retry({.backoff = policy.backoff, .is_idempotent = true}, poll).value() ==
+          7);
+    CHECK_FALSE(adapt::with_retry(policy, poll, {.report = &report}));
+    CHECK(report.reason == stop_reason::not_idempotent);
 }
 
 TEST_CASE("with_retry repeats a timeout only for an idempotent call, and remembers it") {
@@ -133,7 +136,8 @@ TEST_CASE("an attempt that is cut off may have taken effect") {
     retry::call_report report;
     SECTION("by an exception") {
         const auto fail = []() -> std::errc { throw std::runtime_error("bad response"); };
-        CHECK_THROWS_AS(adapt::with_retry(env, {}, fail, {.report = &report}), std::runtime_error);
+        CHECK_THROWS_AS(adapt::with_retry(env, {}, fail, {.report = &report}) == std::errc(),
+                        std::runtime_error);
         CHECK(report.reason == stop_reason::permanent_error);
     }
     SECTION("by a cancellation") {

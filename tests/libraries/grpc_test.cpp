@@ -96,8 +96,9 @@ TEST_CASE("a code that rejects the request is never retried") {
 }
 
 TEST_CASE("a code that can follow the work is retried only for an idempotent call") {
-    const auto code = GENERATE(grpc::UNKNOWN, grpc::DEADLINE_EXCEEDED, grpc::RESOURCE_EXHAUSTED,
-                               grpc::INTERNAL, grpc::UNAVAILABLE, grpc::DATA_LOSS);
+    const auto code =
+        GENERATE(grpc::CANCELLED, grpc::UNKNOWN, grpc::DEADLINE_EXCEEDED, grpc::RESOURCE_EXHAUSTED,
+                 grpc::INTERNAL, grpc::UNAVAILABLE, grpc::DATA_LOSS);
     scripted_greeter s(failing(code));
     CHECK(s.call({}) == code);
     CHECK(s.requests == 1);
@@ -106,11 +107,12 @@ TEST_CASE("a code that can follow the work is retried only for an idempotent cal
     CHECK(s.requests == 1 + 4);
 }
 
-TEST_CASE("a cancelled call is not retried, and may have taken effect") {
-    scripted_greeter s(failing(grpc::CANCELLED));
-    CHECK(s.call({.is_idempotent = true}) == grpc::CANCELLED);
-    CHECK(s.requests == 1);
-    CHECK(s.report.may_be_done);
+TEST_CASE("a plain function that is cancelled is not retried, and may have taken effect") {
+    retry::call_report report;
+    const auto cancelled = [] { return grpc::Status::CANCELLED; };
+    CHECK_FALSE(adapt::with_retry({.is_idempotent = true}, cancelled, {.report = &report}).ok());
+    CHECK(report.attempts == 1);
+    CHECK(report.may_be_done);
 }
 
 TEST_CASE("a response beyond the client's limit does not repeat the work") {
@@ -176,6 +178,9 @@ TEST_CASE("the total time ends an attempt that hangs") {
     scripted_greeter s(hang);
     CHECK(s.call({.total_time = std::chrono::milliseconds(100)}) == grpc::DEADLINE_EXCEEDED);
     CHECK(s.report.may_be_done);
+    CHECK(s.call({.is_idempotent = true, .attempt_timeout = std::chrono::milliseconds(50)}) ==
+          grpc::DEADLINE_EXCEEDED);
+    CHECK(s.report.attempts == 4);
     CHECK(s.call({.total_time = std::chrono::seconds(0)}) == grpc::DEADLINE_EXCEEDED);
     CHECK(s.report.attempts == 0);
 }

@@ -131,6 +131,12 @@ TEST_CASE("a POST is not repeated for an error behind its redirect") {
         const auto post = [&] { return s.client.Post("/", "1", "text/plain"); };
         CHECK(adapt::with_retry(s.env, {}, post, {.report = &s.report})->status == 429);
     }
+    SECTION("the program classifies the error") {
+        adapt::http_call post(s.client, "POST", "/");
+        CHECK(
+            adapt::with_retry(s.env, {}, post, retry::error_class::throttled, {.report = &s.report})
+                ->status == 429);
+    }
     SECTION("the target is down") {
         target.stop();
         CHECK(s.call("POST").error() == httplib::Error::Connection);
@@ -148,9 +154,11 @@ TEST_CASE("the total time ends a request that hangs, and does not limit the next
     s.client.set_read_timeout(std::chrono::hours(1));
     CHECK_FALSE(s.call("POST", {.total_time = std::chrono::milliseconds(200)}));
     CHECK(s.report.reason == stop_reason::not_idempotent);
+    CHECK_FALSE(s.call("GET", {.attempt_timeout = std::chrono::milliseconds(50)}));
+    CHECK(s.report.attempts == 4);
     is_released = true;
     is_released.notify_all();
     CHECK(s.client.Get("/"));
-    CHECK(s.call("POST", {.total_time = std::chrono::years(100)}));
+    CHECK(s.call("POST", {.total_time = std::chrono::hours(1'000'000)}));
     CHECK_FALSE(s.call("GET", {.total_time = std::chrono::seconds(0)}));
 }

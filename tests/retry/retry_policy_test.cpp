@@ -40,6 +40,15 @@ struct own_backoff {
     nanoseconds delay;
 };
 
+/// The `==` of its base class does not see the floor.
+struct floored_backoff : doubling {
+    nanoseconds next(state_type& state, auto& random) const {
+        return floor + doubling::next(state, random);
+    }
+
+    nanoseconds floor{};
+};
+
 template <class Backoff = doubling>
 expected<nanoseconds, stop_reason> throttled_wait(const retry::retry_policy<Backoff>& policy,
                                                   std::optional<nanoseconds> asked = {}) {
@@ -87,6 +96,21 @@ TEST_CASE("a throttled backoff that was set stays, even if it equals the first b
     SECTION("by one field") { policy.throttled.cap = hours(1); }
     policy.backoff = quick;
     CHECK(throttled_wait(policy) == seconds(30));
+}
+
+TEST_CASE("a throttled backoff stays if its equality misses what was set") {
+    retry::retry_policy<floored_backoff> policy{.backoff = {quick}};
+    policy.throttled.floor = seconds(5);
+    CHECK(throttled_wait(policy) == seconds(6));
+}
+
+TEST_CASE("an attempt gets the least of its timeout and the time that is left") {
+    const exact_policy policy{
+        .backoff = quick, .total_time = seconds(10), .attempt_timeout = seconds(6)};
+    retry::retry_state call(policy, steady_time());
+    CHECK(call.remaining() == seconds(6));
+    REQUIRE(call.on_failure(steady_time(seconds(6)), error_class::transient, {}, rng(1)));
+    CHECK(call.remaining() == seconds(3));
 }
 
 TEST_CASE("a policy is valid once its invalid backoff is replaced") {
@@ -140,10 +164,12 @@ TEST_CASE("a call ends with its total time or its deadline, and reports the serv
         return retry::failure(error_class::throttled, nanoseconds(5));
     };
 
-    const auto ended = retry::retry_call(policy, {}, env, fail, classify).error();
-    CHECK(ended ==
-          retry::retry_error<int>{.error = 429, .reason = stop_reason::deadline, .attempts = 4});
-    CHECK(ended.retry_after == nanoseconds(5));
+    retry::call_report report;
+    retry::retry_environment here{env, env, env};
+    here.report = &report;
+    CHECK(retry::retry_call(policy, {}, here, fail, classify).error().reason ==
+          stop_reason::deadline);
+    CHECK(report.retry_after == nanoseconds(5));
     CHECK(remaining == std::vector<nanoseconds>{seconds(10), seconds(9), seconds(7), seconds(3)});
 
     const auto soon = retry::deadline::in(seconds(2), env.now());
@@ -153,7 +179,7 @@ TEST_CASE("a call ends with its total time or its deadline, and reports the serv
 }
 
 TEST_CASE("the backoff starts anew after a healthy attempt") {
-    const std::vector lengths{0, 0, 59, 60, 0, 86'400, 0};
+    const std::vector lengths{0, 0, 599, 600, 0, 86'400, 0};
     CHECK(waits_after({.backoff = quick, .max_attempts = retry::unlimited_attempts}, lengths) ==
           std::vector{1, 2, 4, 1, 2, 1, 2});
     CHECK(waits_after({.backoff = quick, .max_attempts = 9, .healthy_after = hours(1)}, lengths) ==
@@ -163,6 +189,6 @@ TEST_CASE("the backoff starts anew after a healthy attempt") {
 }
 
 TEST_CASE("a long backoff is no healthy period") {
-    CHECK(waits_after({.backoff = slow, .max_attempts = retry::unlimited_attempts}, {0, 0, 0, 0}) ==
-          std::vector{30, 60, 90, 90});
+    CHECK(waits_after({.backoff = slow, .max_attempts = 9, .healthy_after = seconds(1)},
+                      {0, 0, 0, 0}) == std::vector{30, 60, 90, 90});
 }

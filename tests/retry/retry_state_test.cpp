@@ -138,7 +138,10 @@ TEST_CASE("what is tried again, and why not: every class, idempotent or not") {
 
 TEST_CASE("what the server asks for is a floor") {
     constexpr retry_policy<exponential_backoff<no_jitter>> policy{
-        .backoff = plain, .max_attempts = 10, .retry_after_spread = 0};
+        .backoff = plain,
+        .max_attempts = 10,
+        .retry_after_spread = 0,
+        .max_retry_after = coterie::no_limit};
     retry_state call(policy, start);
     CHECK(failed(call, error_class::throttled, 5s) == start + 5s);
     CHECK(failed(call, error_class::throttled, 1ms) == start + 2s);

@@ -88,7 +88,8 @@ TEST_CASE("clients that were told the same date at different times come back aft
 
 TEST_CASE("the spread shrinks to fit the deadline and the limit") {
     constexpr retry_policy<retry::constant_backoff<>> policy{.backoff = one_second,
-                                                             .min_attempt_time = seconds(1)};
+                                                             .min_attempt_time = seconds(1),
+                                                             .max_retry_after = coterie::no_limit};
     check_spread(seconds(60), seconds(61),
                  retried(policy, seconds(60), deadline(start + seconds(63))));
     rng random(1);

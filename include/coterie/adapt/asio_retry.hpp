@@ -212,11 +212,11 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
             retry::detail::retried<retry::detail::guarded<result_type>>>(result);
     }
     detail::throw_if_cancelled(co_await asio::this_coro::cancellation_state);
-    auto& [last, reason, attempts, may_be_done, retry_after] = result.error();
+    auto& [last, reason, attempts, may_be_done] = result.error();
     retry::gate_error<error> plain{last.error ? std::move(last.error->error) : std::nullopt,
                                    last.refused_by};
-    co_return unexpected(retry::retry_error<retry::gate_error<error>>{
-        std::move(plain), reason, attempts, may_be_done, retry_after});
+    co_return unexpected(retry::retry_error<retry::gate_error<error>>{std::move(plain), reason,
+                                                                      attempts, may_be_done});
 }
 
 /// Awaits an operation, and retries it if it throws one of `Exceptions`.

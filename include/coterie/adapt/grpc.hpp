@@ -24,7 +24,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// An operation for with_retry() that gives each attempt a new context, and obeys `grpc-retry-pushback-ms`.
 ///
-/// `Rpc` takes a `grpc::ClientContext&`, whose deadline is that of the call, and returns a grpc::Status. Thread safety:
+/// `Rpc` takes a `grpc::ClientContext&`, whose deadline is that of the attempt, and returns a grpc::Status. Thread safety:
 /// none.
 template <class Rpc>
 class grpc_call : public detail::protocol_call {
@@ -34,7 +34,7 @@ public:
     /// Makes one attempt.
     grpc::Status operator()(retry::attempt attempt) {
         grpc::ClientContext context;
-        if (attempt.until.exists()) {
+        if (attempt.remaining != no_limit) {
             // A deadline on the monotonic clock does not move when the wall clock steps.
             const auto remaining = gpr_time_from_nanos(attempt.remaining.count(), GPR_TIMESPAN);
             context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), remaining));
@@ -45,7 +45,10 @@ public:
     }
 
     /// Returns the failure that the status of the last attempt is.
-    [[nodiscard]] retry::failure classify(const grpc::Status& status, wall_time) const {
+    [[nodiscard]] retry::failure classify(const grpc::Status& status) const {
+        // The caller does not hold the context, and a server that shuts down cancels the calls in its queue.
+        if (status.error_code() == grpc::CANCELLED)
+            return {retry::error_class::ambiguous, pushback_};
         return retry::classify_grpc_code(status.error_code(), pushback_);
     }
 

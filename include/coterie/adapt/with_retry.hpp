@@ -8,6 +8,8 @@
 //
 // It knows `expected`, std::optional, std::error_code and std::errc. abseil.hpp, grpc.hpp and httplib.hpp add the results
 // of those libraries, and retry::result_traits adds yours. For a function that throws, see retry_on.hpp.
+//
+// A timeout or an empty optional is retried only if the policy says `is_idempotent`.
 
 #include <coterie/adapt/detail/call_parts.hpp>
 #include <coterie/adapt/detail/result_attempts.hpp>

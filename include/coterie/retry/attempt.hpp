@@ -26,7 +26,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 struct attempt {
     std::uint32_t number;
     deadline until;
-    /// The time from the start of the attempt to the deadline, or `no_limit`. Use it as the timeout of the request.
+    /// The timeout for the request: the time left before the deadline, at most `attempt_timeout`. It may be `no_limit`.
     std::chrono::nanoseconds remaining = no_limit;
 };
 
@@ -71,16 +71,8 @@ struct retry_error {
     /// Whether an earlier attempt, or the last one, was `ambiguous` or was cancelled after the deadline: the server may have
     /// done it.
     bool may_be_done = false;
-    /// How long the server asked to wait after the last attempt; see `failure`.
-    std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
 
-    /// Ignores `retry_after`, so that a comparison need not name it.
-    friend constexpr bool operator==(const retry_error& a, const retry_error& b)
-        requires requires { a.error == b.error; }
-    {
-        return a.error == b.error && a.reason == b.reason && a.attempts == b.attempts &&
-               a.may_be_done == b.may_be_done;
-    }
+    friend bool operator==(const retry_error&, const retry_error&) = default;
 };
 
 /// What became of a call. It is written when the call returns or throws.

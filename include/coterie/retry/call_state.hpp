@@ -149,11 +149,6 @@ public:
         return is_outcome_unknown_ || retries_.may_be_done();
     }
 
-    /// Returns how long the server asked to wait after the last failed attempt, if it did.
-    [[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> retry_after() const noexcept {
-        return retry_after_;
-    }
-
 private:
     static constexpr bool has_gates = detail::passage<Gates>::has_gates;
     static constexpr bool has_hook =

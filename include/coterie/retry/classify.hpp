@@ -85,7 +85,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 }
 
 /// Returns the class of an error by its std::errc. An error that has none is `ambiguous`.
-[[nodiscard]] inline error_class classify_error_code(const std::error_code& error) noexcept {
+[[nodiscard]] inline error_class classify_error_code(std::error_code error) noexcept {
+    // Asio has a category of its own for the errors of the system, which equal no std::errc there.
+    if (std::string_view(error.category().name()) == "asio.system")
+        error.assign(error.value(), std::system_category());
     using enum std::errc;
     const auto is_one_of = [&](auto... conditions) { return ((error == conditions) || ...); };
     if (is_one_of(operation_canceled)) return error_class::cancelled;

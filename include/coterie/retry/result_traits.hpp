@@ -59,21 +59,23 @@ struct result_traits<std::errc> {
     }
 };
 
-template <>
-struct result_traits<std::error_code> {
+// The error_code of Boost converts to and from that of the standard.
+template <std::convertible_to<std::error_code> Code>
+    requires std::convertible_to<std::error_code, Code> && requires(Code code) { code.category(); }
+struct result_traits<Code> {
     static bool is_ok(const std::error_code& e) noexcept { return !e; }
     static failure classify(const std::error_code& e) noexcept { return classify_error_code(e); }
-    static std::error_code refused(gate_kind by) noexcept {
+    static Code refused(gate_kind by) noexcept {
         return std::make_error_code(result_traits<std::errc>::refused(by));
     }
 };
 
-// An optional error is left out: there an empty result is the success, which must not be repeated.
+// An empty result does not show that the attempt had no effect. For an optional error it is even the success.
 template <class T>
     requires(!detail::classified<T>)
 struct result_traits<std::optional<T>> {
     static bool is_ok(const std::optional<T>& r) noexcept { return r.has_value(); }
-    static failure classify(const std::optional<T>&) noexcept { return error_class::transient; }
+    static failure classify(const std::optional<T>&) noexcept { return error_class::ambiguous; }
     static std::optional<T> refused(gate_kind) noexcept { return std::nullopt; }
 };
 

@@ -31,8 +31,10 @@ constexpr Backoff inherit(Backoff backoff) {
     return backoff;
 }
 
+/// The `==` of a container is declared even if it does not compile, so only plain values are compared.
 template <class Backoff>
-concept comparable_copy = std::copy_constructible<Backoff> && std::equality_comparable<Backoff>;
+concept comparable_copy =
+    std::is_trivially_copy_constructible_v<Backoff> && std::equality_comparable<Backoff>;
 
 struct not_kept {
     explicit constexpr not_kept(const auto&) noexcept {}
@@ -41,7 +43,7 @@ struct not_kept {
 template <class Backoff>
 using kept_backoff = std::conditional_t<comparable_copy<Backoff>, Backoff, not_kept>;
 
-/// Returns whether the program has left `throttled` alone, or has emptied it.
+/// Returns whether `throttled` is empty, or is the untouched copy of a `backoff` that has changed since.
 ///
 /// Programs read `throttled` and change single fields of it, so it has to start as a real copy of `backoff`.
 template <class Policy>
@@ -57,7 +59,11 @@ constexpr bool follows_backoff(const Policy& policy) {
     if constexpr (has_origin<backoff>) {
         if (!policy.throttled.origin.is_inherited) return false;
     }
-    if constexpr (comparable_copy<backoff>) return policy.throttled == policy.initial_backoff;
+    if constexpr (comparable_copy<backoff>) {
+        // A user's `==` may miss a field of `throttled`, so that stays in use until `backoff` has changed.
+        return policy.throttled == policy.initial_backoff &&
+               policy.backoff != policy.initial_backoff;
+    }
     return false;
 }
 
@@ -72,7 +78,7 @@ struct retry_policy {
     Backoff backoff{};
     /// The delays after a `throttled` failure: the server has too much to do. They go on where `backoff` is, with a
     /// base and cap of their own. `backoff` applies until you set this, and while this is empty. For that, a
-    /// backoff of your own needs `==`.
+    /// backoff or jitter of your own must be trivially copyable and have `==`.
     Backoff throttled = detail::inherit(backoff);
     /// The most attempts, the first one included, or `unlimited_attempts`.
     std::uint32_t max_attempts = 4;
@@ -89,11 +95,13 @@ struct retry_policy {
     double retry_after_spread = 0.2;
     /// The time for all attempts and waits. If the call also has a deadline, the earlier end applies.
     std::chrono::nanoseconds total_time = no_limit;
+    /// The most time that an attempt is given as its `remaining`, so that one which hangs leaves time for a retry.
+    std::chrono::nanoseconds attempt_timeout = no_limit;
     /// The longest wait that a server can impose. Beyond it, the call ends with `stop_reason::pushback`. The default
     /// waits for an hourly quota.
     std::chrono::nanoseconds max_retry_after = std::chrono::hours(1);
     /// The backoff starts anew after an attempt that lasted so long, such as a connection that was in use. `automatic`
-    /// is a minute with `unlimited_attempts`, and never otherwise.
+    /// is ten minutes with `unlimited_attempts`, and never otherwise.
     std::chrono::nanoseconds healthy_after = automatic;
     /// Not an option: it shows whether a field of `throttled` was changed.
     detail::kept_backoff<Backoff> initial_backoff = detail::kept_backoff<Backoff>(backoff);
@@ -113,6 +121,8 @@ struct retry_policy {
             return "max_retry_after_excess: expected 0 to coterie::no_limit";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
         if (total_time.count() < 0) return "total_time: expected 0 to coterie::no_limit";
+        if (attempt_timeout.count() <= 0)
+            return "attempt_timeout: expected above 0, up to coterie::no_limit";
         if (max_retry_after.count() < 0) return "max_retry_after: expected 0 to coterie::no_limit";
         if (healthy_after.count() <= 0 && healthy_after != automatic)
             return "healthy_after: expected above 0, up to coterie::no_limit";

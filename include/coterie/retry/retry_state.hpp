@@ -12,6 +12,7 @@
 //
 // An ambiguous failure, such as a timeout, is tried again only if the policy says that the call is idempotent.
 
+#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <cstdint>
@@ -169,9 +170,9 @@ public:
     /// Returns the deadline of the call, which respects the `total_time` of the policy.
     [[nodiscard]] constexpr deadline until() const noexcept { return deadline_; }
 
-    /// Returns the time from the start of the present attempt to the deadline, or `no_limit`.
+    /// Returns the time from the start of the present attempt to the deadline, at most `attempt_timeout`.
     [[nodiscard]] constexpr std::chrono::nanoseconds remaining() const noexcept {
-        return deadline_.remaining(attempt_at_);
+        return std::min(deadline_.remaining(attempt_at_), policy_->attempt_timeout);
     }
 
 private:
@@ -252,7 +253,8 @@ constexpr bool retry_state<Backoff, Budget, Observer>::was_healthy(steady_time n
     if (period == automatic) {
         // Outside a reconnect loop, a long attempt is as likely a slow failure.
         if (policy_->max_attempts != unlimited_attempts) return false;
-        period = std::chrono::minutes(1);
+        // A connect() that times out takes over two minutes on Linux, and must not count.
+        period = std::chrono::minutes(10);
     }
     return now >= saturating_add(attempt_at_, period);
 }

@@ -8,6 +8,7 @@
 
 #include <coterie/adapt/detail/json_input.hpp>
 #include <coterie/adapt/json_error.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/retry/adaptive_throttle.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/call_window.hpp>
@@ -71,6 +72,7 @@ void list_options(Fields& field, retry::retry_policy<Backoff>& o) {
     field("retry_after_resets", o.retry_after_resets);
     field("retry_after_spread", o.retry_after_spread);
     field("total_time", o.total_time);
+    field("attempt_timeout", o.attempt_timeout);
     field("max_retry_after", o.max_retry_after);
     field("healthy_after", o.healthy_after);
 }
@@ -212,8 +214,10 @@ void read_json(const json_input<Json>& in, T& o) {
             throw json_error(in.path_of("max_attempts"), "expected at least 1");
     }
     if constexpr (requires { o.total_time; }) {
-        if (o.total_time.count() == 0)
-            throw json_error(in.path_of("total_time"), R"(expected above 0, or "no_limit")");
+        // Such a policy makes no attempt.
+        if (o.total_time != no_limit && o.total_time <= o.min_attempt_time)
+            throw json_error(in.path_of("total_time"),
+                             R"(expected above min_attempt_time, or "no_limit")");
     }
     // The message of find_bad begins with the name of the field.
     if (const char* const bad = o.find_bad())

@@ -11,13 +11,15 @@
 #include <coterie/adapt/detail/call_parts.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/call_state.hpp>
+#include <coterie/retry/error.hpp>
 #include <coterie/retry/result_traits.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-/// The base of an operation that knows more than its result shows. It has `classify(result, now)`.
+/// The base of an operation that knows more than its result shows. It may also have `classify(result)`.
 struct protocol_call {
     static constexpr bool is_idempotent() noexcept { return false; }
+    static constexpr bool may_be_done() noexcept { return false; }
 };
 
 /// Stands for a `classify` that was not given.
@@ -41,8 +43,9 @@ const auto* error_in(const Result& result) {
 template <class Operation, class Error>
 auto known_failure(Operation& operation, const Error& error, const auto& wall) {
     using traits = retry::result_traits<Error>;
-    if constexpr (std::derived_from<Operation, protocol_call>) {
-        return operation.classify(error, wall.now());
+    if constexpr (std::derived_from<Operation, protocol_call> &&
+                  requires { operation.classify(error); }) {
+        return operation.classify(error);
     } else if constexpr (requires { traits::classify(error, wall.now()); }) {
         return retry::failure(traits::classify(error, wall.now()));
     } else if constexpr (retry::detail::classified<Error>) {
@@ -50,23 +53,25 @@ auto known_failure(Operation& operation, const Error& error, const auto& wall) {
     }
 }
 
-template <class Classify>
-retry::failure chosen_failure(Classify& classify, auto& operation, const auto& error,
+template <class Classify, class Operation>
+retry::failure chosen_failure(Classify& classify, Operation& operation, const auto& error,
                               const auto& wall) {
     constexpr bool is_known =
         !std::is_void_v<decltype(detail::known_failure(operation, error, wall))>;
     constexpr bool is_given = !std::is_same_v<Classify, by_traits>;
-    static_assert(
-        is_known || is_given,
-        "with_retry cannot tell which errors of this type are safe to retry. As the next argument, "
-        "pass "
-        "retry::error_class::transient to retry all, or a function that classifies an error");
+    static_assert(is_known || is_given,
+                  "with_retry cannot tell which errors of this type are safe to retry. As the "
+                  "next argument, pass a function that classifies an error, or "
+                  "retry::error_class::transient if the operation may run twice");
     retry::failure f;
     if constexpr (is_known) f = detail::known_failure(operation, error, wall);
     if constexpr (is_given) {
         // The server's wish holds whatever class the program gives the error.
         const retry::failure given = detail::failure_of(classify, error);
         f = {given.what, given.retry_after ? given.retry_after : f.retry_after};
+    }
+    if constexpr (std::derived_from<Operation, protocol_call>) {
+        if (operation.may_be_done()) f.what = retry::error_class::ambiguous;
     }
     return f;
 }
@@ -79,7 +84,8 @@ Result attempt_results(const auto&, const auto&, const auto&, Operation& operati
     static_assert(
         retry::detail::known_result<Result>,
         "with_retry does not know this result. Include adapt/abseil.hpp, adapt/grpc.hpp or "
-        "adapt/httplib.hpp, or specialise retry::result_traits. For exceptions, use retry_on");
+        "adapt/httplib.hpp, or specialise retry::result_traits. For exceptions, use retry_on. "
+        "In place of an optional error, return the error or an expected");
     static_assert(retry::detail::refusable<Result> || !retry::detail::known_result<Result>,
                   "with_retry needs an error for a call that gets no attempt. Define "
                   "retry::result_traits<Error>::refused(retry::gate_kind)");

@@ -334,9 +334,7 @@ void put_value_text(text_writer& out, const library_type<"retry::retry_error"> a
     if (x.attempts == 0) return out(x.reason, " before the first attempt");
     put_error(out, x.error);
     out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
-        x.may_be_done ? "; may be done" : "");
-    if (x.retry_after && x.retry_after->count() > 0) out("; asked to wait ", *x.retry_after);
-    out(")");
+        x.may_be_done ? "; may be done)" : ")");
 }
 
 void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {

@@ -39,7 +39,7 @@ constexpr To succeeded(Result& result) {
 template <class Failed>
 constexpr unexpected<retry_error<Failed>> ended_with(const auto& call, Failed last) {
     return unexpected(retry_error<Failed>{std::move(last), *call.reason(), call.current().number,
-                                          call.may_be_done(), call.retry_after()});
+                                          call.may_be_done()});
 }
 
 /// The error of a call whose last attempt was refused by a gate or the deadline.
