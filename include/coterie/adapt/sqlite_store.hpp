@@ -30,6 +30,7 @@
 #include <coterie/adapt/detail/sqlite/decoded_rows.hpp>
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/core/detail/key_encoding.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>
@@ -47,6 +48,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// may use it.
 template <encodable_with_default Key, replication::replicated_value Value>
 class sqlite_store {
+    static_assert(coterie::detail::check_key<Key>());
     using store_errc = replication::store_errc;
     template <class V>
     using stored = replication::stored<V>;

@@ -233,7 +233,8 @@ constexpr bool has_keyed_hash() {
     } else if constexpr (hashed_as_variant<T>) {
         return has_portable_alternatives<std::remove_cv_t<T>>;
     } else {
-        return Portable ? hashed_wide<T> : hashable<T>;
+        // A message passes here, so that check_key can say why it is refused.
+        return holds_protobuf<T> || (Portable ? hashed_wide<T> : hashable<T>);
     }
 }
 
@@ -317,7 +318,7 @@ constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
     } else if constexpr (Rule == hashed_by::equality && !hashable<T>) {
         // This is a part of a field, so it has a codec.
         absorb_encoding(h, key, x);
-    } else {
+    } else if constexpr (!holds_protobuf<T>) {
         h.absorb(std::hash<T>()(x));
     }
 }
@@ -369,6 +370,7 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
 
 template <class T>
 constexpr std::uint64_t hash_by_equality(const hash_key& key, const T& x) {
+    static_assert(check_key<T>());
     word_hash h(key);
     absorb<hashed_by::equality>(h, key, x);
     return h.finish();
@@ -416,6 +418,7 @@ inline hash_key_scope::~hash_key_scope() { detail::scoped_hash_key = before_; }
 template <class... T>
     requires(sizeof...(T) > 0)
 constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
+    static_assert((detail::check_key<T>() && ...));
     detail::word_hash h(key);
     (detail::absorb<detail::hashed_by::content>(h, key, values), ...);
     return h.finish();

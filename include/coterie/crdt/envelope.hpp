@@ -216,6 +216,8 @@ std::vector<std::byte> seal(const L& value) {
                 "coterie: crdt::seal wrote a value that opens only with a larger "
                 "decode_limits::max_depth; call crdt::try_seal with the reader's limits\n",
                 stderr);
+        } else if (!read_back.has_value()) {
+            std::fputs("coterie: crdt::seal wrote a value that does not decode\n", stderr);
         }
     }
     return bytes;

@@ -12,7 +12,6 @@
 // Source: Shapiro et al., INRIA RR-7506, 2011, section 3.3.
 
 #include <algorithm>
-#include <concepts>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -24,20 +23,21 @@
 #include <coterie/crdt/detail/layered_set.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
+#include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <std::totally_ordered T>
+template <sorted_key T>
 class two_phase_set;
 
 /// A set that only grows.
 ///
 /// A regular type; a lattice. Elements lie sorted in chunks of 128. Complexity: contains and add logarithmic, plus a
 /// chunk; merge linear, and for a small delta an add for each element. Thread safety: that of a value.
-template <std::totally_ordered T>
+template <sorted_key T>
 class g_set : public detail::journaled<g_set<T>> {
-    static_assert(detail::check_order<T>());
+    static_assert(detail::check_sorted_key<T>());
 
 public:
     using value_type = T;
@@ -114,7 +114,7 @@ private:
 /// A set where a removed element never comes back.
 ///
 /// A regular type; a lattice. Complexity: as g_set. Thread safety: that of a value.
-template <std::totally_ordered T>
+template <sorted_key T>
 class two_phase_set : public detail::journaled<two_phase_set<T>> {
     struct cursor;
 

@@ -20,8 +20,18 @@
 #include <concepts>
 
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/same_value.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+
+/// The value of a register or of an lww_map. Its order breaks ties; without an order, its encoding does.
+template <class T>
+concept register_value =
+    std::totally_ordered<T> || (std::equality_comparable<T> && coterie::detail::has_encoding<T>);
+
+/// The key or the element of a sorted CRDT. A protobuf message passes, so that the CRDT can say why it is refused.
+template <class T>
+concept sorted_key = std::totally_ordered<T> || coterie::detail::holds_protobuf<T>;
 
 /// A replicated value: `merge` takes states in any order, and repetitions do no harm.
 ///

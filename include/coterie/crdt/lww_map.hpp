@@ -31,6 +31,7 @@
 #include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
+#include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -40,11 +41,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// A regular type; a lattice. Rows lie sorted by key, in chunks of up to 128. Complexity: find logarithmic; assign
 /// and remove as that, plus a chunk; merge linear, and for a small delta an assignment for each row. Thread safety:
 /// that of a value.
-template <std::totally_ordered Key, std::totally_ordered Value,
+template <sorted_key Key, register_value Value,
           std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
-    static_assert(detail::check_order<Key>() && detail::check_time_order<Timestamp>());
+    static_assert(detail::check_sorted_key<Key>() && detail::check_time_order<Timestamp>());
     struct cursor;
 
 public:
@@ -264,7 +265,7 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-template <std::totally_ordered Key, std::totally_ordered Value, std::totally_ordered Timestamp,
+template <sorted_key Key, register_value Value, std::totally_ordered Timestamp,
           causality::replica_name Replica>
 void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;

@@ -32,6 +32,7 @@
 #include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
+#include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -40,7 +41,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. It keeps the assignment with the largest (timestamp, replica, value). Complexity:
 /// constant, plus comparing and copying values. Thread safety: that of a value.
-template <std::totally_ordered T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
+template <register_value T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_register {
     static_assert(detail::check_time_order<Timestamp>() && detail::check_order<Replica>());

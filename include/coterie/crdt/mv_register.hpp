@@ -14,7 +14,6 @@
 // Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store", SOSP 2007, section 4.4.
 
 #include <algorithm>
-#include <concepts>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -25,6 +24,7 @@
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 #include <coterie/crdt/error.hpp>
+#include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -34,7 +34,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 /// A regular type; a lattice. Complexity: assign and clear linear in what they replace. The merge of a small delta is
 /// logarithmic in the number of concurrent assignments; if it names a new replica, it also costs an insertion into
 /// causal_context. Thread safety: that of a value.
-template <std::totally_ordered T, causality::replica_name Replica = causality::replica_id>
+template <register_value T, causality::replica_name Replica = causality::replica_id>
 class mv_register
     : public detail::causal_value<mv_register<T, Replica>,
                                   detail::dot_values<T, Replica, detail::sorted_rows>, Replica> {

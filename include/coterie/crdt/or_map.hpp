@@ -68,14 +68,13 @@ struct store_for;
 /// value takes. A merge is linear; for a small delta it is logarithmic for each event. The first such merge is
 /// linear, and builds an index with 32 bytes for each live event. An update can build it too, and copies omit it.
 /// Thread safety: that of a value.
-template <std::totally_ordered Key, lattice Value,
-          causality::replica_name Replica = causality::replica_id>
+template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
 class or_map
     : public detail::causal_value<
           or_map<Key, Value, Replica>,
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
-    static_assert(detail::check_order<Key>());
+    static_assert(detail::check_sorted_key<Key>());
     struct cursor;
 
 public:
@@ -356,7 +355,7 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 }  // namespace detail
 
 // The value has its part of the store, and the context, while f works on it: nothing is copied.
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 class or_map<Key, Value, Replica>::lent_value {
 public:
     lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
@@ -386,7 +385,7 @@ private:
     rows_type::place at_;
 };
 
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
                                                                   F& f, or_map& delta) {
@@ -418,7 +417,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
 }
 
 // A copy of the value is changed, and takes the place of what it was made of; of a counter, that is one replica's share.
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
                                                                   F& f, or_map& delta) {
@@ -453,7 +452,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     return std::nullopt;
 }
 
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 template <class V>
 void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
                                           const value_store& old,

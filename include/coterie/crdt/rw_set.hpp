@@ -13,7 +13,6 @@
 // Source: Bieniusa et al., "Brief Announcement: Semantics of Eventually Consistent Replicated Sets", DISC 2012.
 
 #include <algorithm>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -31,6 +30,7 @@
 #include <coterie/crdt/detail/keyed_stores.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/error.hpp>
+#include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -39,11 +39,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 ///
 /// A regular type; a lattice. Complexity: contains, add and remove logarithmic in the number of elements; merge as
 /// that of an or_map. Thread safety: that of a value.
-template <std::totally_ordered T, causality::replica_name Replica = causality::replica_id>
+template <sorted_key T, causality::replica_name Replica = causality::replica_id>
 class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {
-    static_assert(detail::check_order<T>());
+    static_assert(detail::check_sorted_key<T>());
     struct cursor;
 
 public:

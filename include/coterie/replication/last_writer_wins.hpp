@@ -4,7 +4,6 @@
 // A value of a replicated store of which only the latest write stays. It is cheap, but loses writes: of two writes at
 // the same time only one stays, and nobody is told. If clocks disagree, a later write may lose to an earlier one.
 
-#include <concepts>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -13,6 +12,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/lww_register.hpp>
 #include <coterie/replication/value.hpp>
 
@@ -21,7 +21,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 /// A value of a key of which only the latest write stays. An update is a new value, or nothing to delete the key.
 ///
 /// It satisfies `replicated_value`.
-template <std::totally_ordered T>
+template <crdt::register_value T>
 class last_writer_wins {
 public:
     using update = std::optional<T>;

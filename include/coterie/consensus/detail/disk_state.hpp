@@ -29,6 +29,7 @@
 #include <coterie/consensus/state_store.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/failure_of.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -53,6 +54,15 @@ public:
     template <class R>
     void receive(R& r, const std::string& from, const typename R::message& m, steady_time now,
                  typename R::output& out);
+
+    /// The header holds recent results, so the store would never open again with one that does not decode.
+    template <class R, class Answer>
+    void check_answer(R& r, const Answer& a) const {
+        if constexpr (coterie::detail::holds_protobuf<Answer>) {
+            if (r.is_on_disk() && !coterie::try_encode(a, no_limits).has_value())
+                store_of(r).fail("a result of apply does not decode; its strings must be UTF-8");
+        }
+    }
 
     /// Backpressure: entries that the store cannot keep up with would fill the memory.
     template <class Message>

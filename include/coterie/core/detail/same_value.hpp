@@ -22,6 +22,25 @@ struct encoding;
 template <class T>
 concept has_encoding = requires(const T& x) { encoding<T>::of(x); };
 
+/// Whether a type is or holds a message that adapt/protobuf.hpp encodes. That header specialises it.
+template <class T>
+inline constexpr bool holds_protobuf = false;
+
+template <class Key>
+void refuse_protobuf() {
+    static_assert(!holds_protobuf<Key>,
+                  "a key or a set element cannot be or hold a protobuf message: its bytes are not "
+                  "canonical, so nodes could take one key for two. Use a field of it as the key");
+}
+
+/// Refuses a key or a set element whose bytes are not canonical: `static_assert(check_key<Key>());`.
+template <class Key>
+constexpr bool check_key() {
+    // That function is instantiated later, when the fields of a struct within a class are known.
+    (void)&refuse_protobuf<Key>;
+    return true;
+}
+
 /// Whether the type alone shows that no value has a NaN: integers, ids and strings.
 template <class T>
 concept never_nan =
@@ -57,14 +76,17 @@ template <class T>
     return detail::has_nan(a) && detail::has_nan(b) && detail::compare_with_nan(a, b) == 0;
 }
 
-/// As `a < b`, but a total order also with NaN.
+/// As `a < b`, but a total order also with NaN. A type without `<` is ordered by its encoding.
 template <class T>
 [[nodiscard]] constexpr bool is_less_value(const T& a, const std::type_identity_t<T>& b) {
     if constexpr (!std::three_way_comparable<T, std::strong_ordering>) {
         if (detail::has_nan(b)) return detail::has_nan(a) && detail::compare_with_nan(a, b) < 0;
         if (detail::has_nan(a)) return true;
     }
-    return a < b;
+    if constexpr (requires { a < b; })
+        return a < b;
+    else
+        return encoding<T>::compare(a, b) < 0;
 }
 
 /// Returns whether another program may have stored `a` before `b`, although `is_less_value` says otherwise.

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -137,6 +138,7 @@ struct container_codec {
     using encoded_as = std::vector<Element>;
 
     static void encode(writer& w, const C& x) {
+        if constexpr (keyed_container<C>) static_assert(check_key<typename C::key_type>());
         std::size_t size = 0;
         if constexpr (forward_container<C>) {
             for (auto at = x.begin(); at != x.end(); ++at) ++size;

@@ -26,6 +26,7 @@
 #include <coterie/causality/causal_context.hpp>  // IWYU pragma: export
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
@@ -307,6 +308,8 @@ public:
 
     /// A dot that is in both and has different values.
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_values& other) const {
+        // A replica with another schema may pass on the same message in other bytes.
+        if constexpr (coterie::detail::holds_protobuf<V>) return std::nullopt;
         for (const entry& e : other.entries_) {
             const V* const own = find(e.at);
             if (own != nullptr && !detail::is_same_value(*own, e.value())) return e.at;

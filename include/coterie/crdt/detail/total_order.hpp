@@ -140,6 +140,12 @@ constexpr bool check_order() {
     return true;
 }
 
+/// Refuses what cannot be the key or the element of a sorted CRDT.
+template <class T>
+constexpr bool check_sorted_key() {
+    return check_order<T>() && coterie::detail::check_key<T>();
+}
+
 /// Refuses a partially ordered timestamp, as check_order does, with advice of its own.
 template <class Timestamp>
 constexpr bool check_time_order() {

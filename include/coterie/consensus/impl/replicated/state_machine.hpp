@@ -114,6 +114,7 @@ void basic_replicated<S, M>::take_command(const entry& e, output& out) {
         sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
     if (verdict == session_verdict::apply) {
         answer a = machine_.apply(e.command);
+        if constexpr (is_stored) disk_.check_answer(*this, a);
         if (e.client == session_) finish(session_base_ + e.sequence, &a, out);
         sessions_.keep(e.client, e.sequence, std::move(a));
         return;

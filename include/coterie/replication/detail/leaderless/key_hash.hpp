@@ -11,6 +11,7 @@
 
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/key_encoding.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -48,6 +49,7 @@ template <class Key>
 /// Returns the token of a key. A user's `token_of` may hash the result of `encode`.
 template <class Identity, class Key>
 [[nodiscard]] std::uint64_t token_for(const Identity& identity, const Key& key) {
+    static_assert(coterie::detail::check_key<Key>());
     const coterie::detail::key_encoding scope;
     return identity.token_of(key);
 }
