@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include <coterie/adapt/pqxx.hpp>
+#include <coterie/adapt/pqxx.hpp>  // IWYU pragma: keep
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/snowflake.hpp>
 #include <coterie/id/ulid.hpp>

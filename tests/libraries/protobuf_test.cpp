@@ -31,7 +31,11 @@
 #include <coterie/crdt/mv_register.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/placement/hash_ring.hpp>
-#include <coterie/replication.hpp>
+#include <coterie/replication/last_writer_wins.hpp>
+#include <coterie/replication/memory_store.hpp>
+#include <coterie/replication/replicated_map.hpp>
+#include <coterie/replication/siblings.hpp>
+#include <coterie/replication/store_driver.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 
@@ -40,7 +44,6 @@
 #include "values.pb.h"
 
 using namespace coterie;
-using namespace std::chrono_literals;
 using google::protobuf::StringValue;
 using values::Account;
 using values::Order;
@@ -164,14 +167,14 @@ Value written_and_read(const typename Value::update& valid, const typename Value
             nodes.push_back(&added);
         });
     }
-    world.run_for(4s);
+    world.run_for(std::chrono::seconds(4));
     nodes[0]->write(7, valid, {}, [](const auto& done) { CHECK(done.has_value()); });
-    world.run_for(4s);
+    world.run_for(std::chrono::seconds(4));
     nodes[0]->write(7, invalid, {}, [&](const auto& done) { is_refused = !done.has_value(); });
-    world.run_for(1ms);
+    world.run_for(std::chrono::milliseconds(1));
     CHECK(is_refused);
     nodes[1]->read(7, {}, [&](const auto& found) { read = found.value(); });
-    world.run_for(4s);
+    world.run_for(std::chrono::seconds(4));
     return read.value_or(Value());
 }
 
@@ -325,7 +328,7 @@ TEST_CASE("Messages are the commands, results and state of Raft") {
         nodes["a"]->submit({text_message(text), partial}, [&](const auto& receipt) {
             sizes.push_back(receipt.has_value() ? receipt->size() : -1);
         });
-        world.run_for(5s);
+        world.run_for(std::chrono::seconds(5));
     }
     CHECK(sizes == std::vector{3, -1, 3});
 
@@ -333,7 +336,7 @@ TEST_CASE("Messages are the commands, results and state of Raft") {
         world.crash(world.find(name).value());
         world.restart(world.find(name).value());
     }
-    world.run_for(5s);
+    world.run_for(std::chrono::seconds(5));
     for (const auto& node : nodes)
         CHECK(node.second->protocol().machine().text.value() == "onetwo");
 }
@@ -352,14 +355,14 @@ TEST_CASE("A result that does not decode never reaches a state store") {
         shared = node.add("excerpts", std::move(own)).value();
     });
     shared->submit(text_message(euro), [](const auto& done) { CHECK(!done.has_value()); });
-    world.run_for(5s);
+    world.run_for(std::chrono::seconds(5));
     CHECK(disk.rows.empty());
 
     // A corrected program finds the command in the log.
     length = euro.size();
     world.crash(only);
     world.restart(only);
-    world.run_for(5s);
+    world.run_for(std::chrono::seconds(5));
     CHECK(shared->protocol().machine().rows.get("last") == euro);
 }
 

@@ -10,7 +10,7 @@
 // snowflake of 2^63 or more, which as a negative `bigint` would sort before all older ones.
 
 #include <concepts>
-#include <cstddef>
+#include <cstddef>  // IWYU pragma: keep
 #include <cstdint>
 #include <optional>   // IWYU pragma: keep
 #include <pqxx/pqxx>  // IWYU pragma: export
@@ -20,7 +20,7 @@
 #include <utility>
 
 #include <coterie/core/text.hpp>
-#include <coterie/id/snowflake.hpp>
+#include <coterie/id/snowflake.hpp>  // IWYU pragma: keep
 #include <coterie/id/ulid.hpp>
 #include <coterie/id/uuid.hpp>
 

@@ -22,7 +22,9 @@
 #include <type_traits>
 #include <utility>
 
+#include <coterie/core/detail/fields_codec.hpp>
 #include <coterie/core/detail/hash_traits.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/detail/standard_codecs.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>  // IWYU pragma: export

@@ -62,7 +62,7 @@ struct outer {
 }  // namespace
 
 // clang-format off
-int main() {
+void use_as_keys() {
     (void)outer().points.contains({});
     (void)g_set<key<BoolValue>>().contains({});  // error: its bytes are not canonical
     (void)two_phase_set<key<BytesValue>>();  // error: its bytes are not canonical
