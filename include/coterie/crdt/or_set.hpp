@@ -23,6 +23,7 @@
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
@@ -44,6 +45,8 @@ template <std::regular T, causality::replica_name Replica = causality::replica_i
     requires keyed_hashable<T>
 class or_set
     : public detail::causal_value<or_set<T, Replica>, detail::dot_table<T, Replica>, Replica> {
+    static_assert(coterie::detail::check_key<T>());
+
 public:
     /// The number of the type in an envelope.
     static constexpr wire_type type_on_wire = wire_type::or_set;
