@@ -5,7 +5,8 @@
 Each header: the SPDX line, #pragma once, no barred or foreign include, includes that stay in their room or
 are on its list (ROOMS), `///` on what is public, no name of a platform's macro, to_string() where a type has a text.
 Layers: no cycle, and only public headers include impl/. The header of a module: all its public headers. The version: the
-same in version.hpp, the vcpkg port and the changelog. docs/architecture.md: the table that ROOMS is.
+same in version.hpp, the vcpkg port, the files of Meson and Bazel, and the changelog.
+docs/architecture.md: the table that ROOMS is.
 Each duration option: a check in the tests that gives it no_limit.
 """
 
@@ -229,6 +230,10 @@ def check_version():
     port = json.loads((headers.ROOT / "packaging/vcpkg/coterie/vcpkg.json").read_text())
     if port["version"] != version:
         yield f"packaging/vcpkg/coterie/vcpkg.json says {port['version']}, version.hpp {version}"
+    for file in "meson.build", "MODULE.bazel":
+        stated = re.search(r"""\bversion(?::| =) ['"]([^'"]*)""", (headers.ROOT / file).read_text())
+        if stated is None or stated[1] != version:
+            yield f"the version in {file} is not {version}"
     latest = re.search(r"^## \[?([\d.]+)", (headers.ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     if latest is None or latest[1] != version:
         yield f"the newest version in CHANGELOG.md is not {version}"
