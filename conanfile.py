@@ -16,9 +16,10 @@ class Coterie(ConanFile):
     settings = "os", "arch", "compiler", "build_type"
     options = {"with_asio": [True, False], "with_etcd": [True, False], "with_fmt": [True, False],
                "with_sodium": [True, False], "with_sqlite": [True, False], "with_xxhash": [True, False],
-               "with_tls": [True, False], "with_zookeeper": [True, False]}
-    default_options = {"with_asio": False, "with_etcd": False, "with_fmt": False, "with_sodium": False,
-                       "with_sqlite": False, "with_tls": False, "with_xxhash": False, "with_zookeeper": False}
+               "with_tls": [True, False], "with_zookeeper": [True, False], "with_abseil": [True, False],
+               "with_grpc": [True, False], "with_httplib": [True, False], "with_pqxx": [True, False],
+               "with_protobuf": [True, False]}
+    default_options = dict.fromkeys(options, False)
     exports = "include/coterie/version.hpp"
     exports_sources = "include/*", "cmake/compiled.cpp", "cmake/coterie-compiled.cmake", "LICENSE"
     no_copy_source = True
@@ -36,6 +37,8 @@ class Coterie(ConanFile):
         if self.options.with_etcd:
             self.requires("cpp-httplib/[>=0.11.4 <0.54]", options={"with_openssl": True})
             self.requires("nlohmann_json/[>=3.11 <4]")
+        elif self.options.with_httplib:
+            self.requires("cpp-httplib/[>=0.11.4 <0.54]")
         if self.options.with_fmt:
             self.requires("fmt/[>=9.1 <13]")
         if self.options.with_sodium:
@@ -48,6 +51,15 @@ class Coterie(ConanFile):
             self.requires("xxhash/[>=0.8 <1]")
         if self.options.with_zookeeper:
             self.requires("zookeeper-client-c/[>=3.8 <4]")
+        # Each of these three restricts the versions of the next, so it comes before them.
+        if self.options.with_grpc:
+            self.requires("grpc/[>=1.51 <2]")
+        if self.options.with_protobuf:
+            self.requires("protobuf/[>=3.21 <8]")
+        if self.options.with_abseil:
+            self.requires("abseil/[>=20220623]")
+        if self.options.with_pqxx:
+            self.requires("libpqxx/[>=6.4 <9]")
 
     def validate(self):
         check_min_cppstd(self, 20)
@@ -94,6 +106,12 @@ class Coterie(ConanFile):
             self.cpp_info.components["zookeeper"].set_property("cmake_target_name", "coterie::zookeeper")
             self.cpp_info.components["zookeeper"].requires = ["headers", "zookeeper-client-c::zookeeper-client-c"]
             self.cpp_info.components["zookeeper"].defines = ["THREADED"]
+        libraries = {"abseil": "abseil::abseil", "grpc": "grpc::grpc++", "httplib": "cpp-httplib::cpp-httplib",
+                     "pqxx": "libpqxx::libpqxx", "protobuf": "protobuf::libprotobuf"}
+        for name, library in libraries.items():
+            if self.options.get_safe(f"with_{name}"):
+                self.cpp_info.components[name].set_property("cmake_target_name", f"coterie::{name}")
+                self.cpp_info.components[name].requires = ["headers", library]
         # The profile chooses the standard, so the targets for C++20 are only other names.
         for name in list(self.cpp_info.components):
             twin = "cxx20" if name == "headers" else f"{name}_cxx20"

@@ -151,7 +151,8 @@ class Packages(unittest.TestCase):
 
     @needs("vcpkg")
     def test_vcpkg_resolves_the_features(self):
-        plan = self.vcpkg_install("--dry-run", "coterie[asio,fmt,sodium,sqlite,tls,xxhash,zookeeper]")
+        features = "abseil,asio,fmt,grpc,httplib,pqxx,protobuf,sodium,sqlite,tls,xxhash,zookeeper"
+        plan = self.vcpkg_install("--dry-run", f"coterie[{features}]")
         self.assertIn("zookeeper[core,sync]", plan)
 
     @needs("vcpkg")
