@@ -45,6 +45,7 @@ include(cmake/dependencies.cmake)
 if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR COTERIE_BUILD_CHECKS
    OR COTERIE_BUILD_FUZZERS OR COTERIE_PLATFORM_TESTS)
     include(cmake/project.cmake)
+    include(cmake/protos.cmake)
     enable_testing()
     if(COTERIE_BUILD_EXAMPLES)
         add_subdirectory(examples)

@@ -34,7 +34,7 @@ foreach(header IN LISTS header_paths)
 endforeach()
 
 # Only the adapters of libraries that throw may need exceptions and run-time type information.
-set(throwing "/adapt/(detail/)?(asio|host_thread|json|retry_|server_link|store_thread)")
+set(throwing "/adapt/(detail/)?(asio|host_thread|json|pqxx|retry_|server_link|store_thread)")
 set(bare -fno-exceptions -fno-rtti)
 
 # coterie_compile_headers(<name> <headers> <option>...): a target that compiles them as one unit.
@@ -90,6 +90,13 @@ if(NOT TARGET coterie::zookeeper)
     message(FATAL_ERROR "libzookeeper_mt was not found: the checks compile every header. Install libzookeeper-mt-dev")
 endif()
 
+set(large_libraries coterie::abseil coterie::grpc coterie::pqxx coterie::protobuf)
+coterie_find_missing(missing ${large_libraries} greeter_proto values_proto)
+if(missing)
+    coterie_leave_out("the checks" "${missing}")
+    message(FATAL_ERROR "${reason}: the checks compile every header")
+endif()
+
 # A unit that includes every header, linked twice into one program: what is defined in it must be inline.
 # error_code.hpp comes last, which fails if another header has asked std::is_error_code_enum about an error.
 set(ordered ${header_paths})
@@ -100,7 +107,7 @@ set(twice ${PROJECT_BINARY_DIR}/generated/linked_twice)
 file(CONFIGURE OUTPUT ${twice}/main.cpp CONTENT "int main() {}\n")
 target_link_libraries(
     every_header PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
-                         coterie::tls coterie::zookeeper
+                         coterie::tls coterie::zookeeper ${large_libraries}
 )
 set(copy ${twice}/every_header_again${CMAKE_CXX_OUTPUT_EXTENSION})
 add_custom_command(
@@ -112,7 +119,7 @@ add_custom_command(
 add_executable(headers_linked_twice ${twice}/main.cpp $<TARGET_OBJECTS:every_header> ${copy})
 target_link_libraries(
     headers_linked_twice PRIVATE coterie::asio coterie::etcd coterie::fmt coterie::sodium coterie::sqlite coterie::xxhash
-                                 coterie::tls coterie::zookeeper
+                                 coterie::tls coterie::zookeeper ${large_libraries}
 )
 coterie_add_test(headers.linked_twice check headers_linked_twice)
 
@@ -156,13 +163,16 @@ add_custom_target(
 )
 
 set(lint ${Python3_EXECUTABLE} ${tools}/lint.py --clang-tidy ${LINT_CLANG_TIDY})
+set(lint_flags ${flags} ${warnings} -isystem${COTERIE_PROTO_DIR})
 add_custom_target(
     lint
-    COMMAND ${lint} -- ${flags} ${warnings}
+    COMMAND ${lint} -- ${lint_flags}
     COMMENT "clang-tidy, flake8, mypy and shellcheck over the new files"
     USES_TERMINAL VERBATIM
 )
-add_custom_target(lint_each_file COMMAND ${lint} --alone -- ${flags} ${warnings} USES_TERMINAL VERBATIM)
+add_custom_target(lint_each_file COMMAND ${lint} --alone -- ${lint_flags} USES_TERMINAL VERBATIM)
+add_dependencies(lint protos)
+add_dependencies(lint_each_file protos)
 
 # coterie_add_check(<name> <command>...)
 function(coterie_add_check name)

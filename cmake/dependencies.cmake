@@ -90,7 +90,22 @@ if(NOT TARGET nlohmann_json::nlohmann_json AND NOT CMAKE_CROSSCOMPILING)
     endif()
 endif()
 
+# A consumer names components in COTERIE_COMPONENTS, as it would in find_package.
+set(requested ${COTERIE_COMPONENTS})
+if(programs)
+    list(APPEND requested abseil grpc pqxx protobuf)
+endif()
+coterie_find_on_request(requested)
+
 include(${CMAKE_CURRENT_LIST_DIR}/coterie-components.cmake)
+
+foreach(component IN LISTS COTERIE_COMPONENTS)
+    if(NOT TARGET coterie::${component})
+        message(FATAL_ERROR "${component} of COTERIE_COMPONENTS is no component, or its library was not found"
+                            "${coterie_${component}_reason}"
+        )
+    endif()
+endforeach()
 
 if(COTERIE_BUILD_EXAMPLES)
     coterie_require(CLI11 CLIUtils/CLI11 v2.4.2)

@@ -25,6 +25,8 @@ link_libraries(coterie::coterie coterie_warnings Threads::Threads)
 
 # Every header, after the one of the system that defines the most macros. OpenSSL's headers are made for one platform.
 list(FILTER headers EXCLUDE REGEX "^coterie/adapt/(tls\\.hpp|detail/tls/)")
+# These adapters have no code for a platform, and their libraries are installed only for the host.
+list(FILTER headers EXCLUDE REGEX "^coterie/adapt/(abseil|grpc|pqxx|protobuf)\\.hpp")
 if(WIN32)
     list(FILTER headers EXCLUDE REGEX "^coterie/adapt/")
     list(PREPEND headers windows.h)

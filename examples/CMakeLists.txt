@@ -42,11 +42,11 @@ endif()
 # What a program needs beside these. Where that is not installed, the program is left out, and its tests are skipped.
 set(kv_needs ${sockets} coterie::sqlite)
 set(members_needs ${sockets})
-set(payments_needs coterie::etcd coterie::sqlite)  # The first brings cpp-httplib.
+set(payments_needs coterie::httplib coterie::sqlite)
 set(pingpong_needs ${sockets})
 
 # A file that is left out by itself: the definition that tells its program that it is there, then what it needs.
-set(kv/load/load_etcd.cpp KV_HAS_HTTP coterie::etcd)
+set(kv/load/load_etcd.cpp KV_HAS_HTTP coterie::httplib)
 set(coordinate/store_etcd.cpp COORDINATE_HAS_ETCD coterie::etcd)
 set(coordinate/store_zookeeper.cpp COORDINATE_HAS_ZOOKEEPER coterie::zookeeper)
 set(coordinate/store_raft.cpp COORDINATE_HAS_RAFT ${sockets})
@@ -108,7 +108,8 @@ if(COTERIE_KV_JEMALLOC AND TARGET example_kv AND CMAKE_SYSTEM_NAME STREQUAL Linu
 endif()
 
 # These are for copying, so they are not installed. Most need the headers alone.
-set(http_counter_needs coterie::asio coterie::etcd)  # The second brings cpp-httplib.
+set(grpc_retry_needs coterie::grpc greeter_proto)
+set(http_counter_needs coterie::asio coterie::httplib)
 set(replicator_needs coterie::asio)
 add_custom_target(quickstart)
 file(GLOB sources CONFIGURE_DEPENDS quickstart/*.cpp)
@@ -122,7 +123,10 @@ foreach(source IN LISTS sources)
     endif()
     add_executable(quickstart_${name} ${source})
     target_link_libraries(quickstart_${name} PRIVATE coterie::coterie coterie_warnings ${${name}_needs})
-    add_dependencies(quickstart quickstart_${name})
+    # gRPC takes long to compile, so `./dev test libraries` builds its program.
+    if(NOT coterie::grpc IN_LIST ${name}_needs)
+        add_dependencies(quickstart quickstart_${name})
+    endif()
 endforeach()
 
 add_custom_target(demo COMMAND example_tour USES_TERMINAL COMMENT "The tour")

@@ -150,6 +150,11 @@ target_link_libraries(extern_protocol PRIVATE coterie_test_support coterie::comp
 coterie_add_test(consensus.extern_protocol consensus extern_protocol)
 coterie_module_needs(consensus extern_protocol)
 
+# The headers of Abseil, gRPC and protobuf change under a sanitizer, and then do not fit their installed libraries.
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    include(${PROJECT_SOURCE_DIR}/cmake/library_tests.cmake)
+endif()
+
 # No case may fall between the tiers.
 coterie_add_test(
     tiers.complete tiers ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tools/unreached_tests.py ${CMAKE_CTEST_COMMAND}

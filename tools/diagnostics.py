@@ -39,12 +39,13 @@ def problems_of(source: pathlib.Path, command: list[str]) -> list[str]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--compiler", default="g++")
+    parser.add_argument("--folder", type=pathlib.Path, default=headers.ROOT / "tests/diagnostics")
     parser.add_argument("flags", nargs="*", default=["-std=c++23"], help="flags for the compiler, after --")
     arguments = parser.parse_args()
     command = [arguments.compiler, *arguments.flags, f"-isystem{headers.INCLUDE}", "-DCOTERIE_MUST_FAIL",
                "-fsyntax-only"]
 
-    sources = sorted((headers.ROOT / "tests" / "diagnostics").glob("*.cpp"))
+    sources = sorted(arguments.folder.glob("*.cpp"))
     problems = [problem for source in sources for problem in problems_of(source, command)]
     for problem in problems:
         print(problem)

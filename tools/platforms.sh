@@ -75,6 +75,23 @@ test_newest_libraries() {
     ctest --test-dir "$folder" --tests-regex '^adapt\.(boost_asio|newest)$' --no-tests=error --output-on-failure -j 2
 }
 
+# The tests of tests/libraries and of their components, on the newest versions. These need a newer libstdc++ than Debian's.
+test_current_libraries() {
+    local folder=build/current-libraries tools
+    conda_tools current-libraries cpp-httplib libabseil libgrpc libpqxx libprotobuf gxx_impl_linux-64 sysroot_linux-64=2.34 \
+        catch2 cli11 fmt nlohmann_json xxhash zlib || return
+    local -x CXX=$tools/bin/x86_64-conda-linux-gnu-g++ LDFLAGS=-Wl,-rpath,$tools/lib CMAKE_PREFIX_PATH=$tools
+    local -x CMAKE_TOOLCHAIN_FILE=$tools/toolchain.cmake PKG_CONFIG_LIBDIR=$tools/lib/pkgconfig
+    # This Abseil lacks a function that its headers call without NDEBUG. COTERIE_ASSERT does not depend on the macro.
+    local -x CXXFLAGS=-DNDEBUG
+    echo 'set(CMAKE_IGNORE_PREFIX_PATH /usr /usr/local /)' >"$CMAKE_TOOLCHAIN_FILE"
+    cmake --preset test -B "$folder" --fresh || return
+    cmake --build "$folder" --target tests_of_libraries || return
+    ctest --test-dir "$folder" --label-regex '^libraries$' --no-tests=error --output-on-failure -j 2 || return
+    report_skips "$folder"
+    python3 tests/support/run_unittest.py tests/consumers/components_test.py
+}
+
 check_platform() {
     local tools
     case $1 in

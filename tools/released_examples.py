@@ -38,6 +38,9 @@ def broken_examples(tree: pathlib.Path, compiler: str, jobs: int, only: str = ""
         yield f"CMake cannot configure the examples and benchmarks:\n{configured.stderr}"
         return
 
+    if (tree / "cmake/protos.cmake").exists():
+        subprocess.run(["cmake", "--build", build, "--target", "protos"], check=True)
+
     # CMake omits some files without a message, and some messages concern only a part of a file.
     for line in configured.stdout.splitlines():
         if "leaving out" in line.lower():

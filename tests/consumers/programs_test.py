@@ -24,8 +24,9 @@ COMPILER = os.environ.get("COTERIE_COMPILER", "c++")
 WARNINGS = "-Wall", "-Wextra", "-Wpedantic", "-Wconversion", "-Wsign-conversion", "-Wshadow", "-Werror"
 README = {f"readme_{snippet.program.line}": snippet
           for snippet in snippets.read_page(ROOT / "README.md") if snippet.kind == "cpp"}
+# grpc_retry needs generated code, and is the test libraries.grpc_retry.
 QUICKSTART = {f"quickstart_{path.stem}": Program(str(path), 1, path.read_text())
-              for path in sorted((ROOT / "examples/quickstart").glob("*.cpp"))}
+              for path in sorted((ROOT / "examples/quickstart").glob("*.cpp")) if path.stem != "grpc_retry"}
 PROGRAMS = QUICKSTART | {name: snippet.program for name, snippet in README.items()}
 
 # These cases run the two programs that the transcript lacks, as real processes.
@@ -89,15 +90,15 @@ class Programs(unittest.TestCase):
         libraries = self.call("pkg-config", "--cflags", "--libs", "cpp-httplib", "openssl", "libsodium", "sqlite3")
         # g++ emits some functions of the adapters even where nothing calls them, so their libraries are linked.
         self.call(COMPILER, f"-std=c++{standard}", f"-I{headers.INCLUDE}", "-DASIO_STANDALONE", *WARNINGS, self.source,
-                  "-o", "programs", "-pthread", "-lzookeeper_mt", *libraries.split())
+                  "-o", "programs", "-pthread", "-lzookeeper_mt", "-lgrpc++", "-lpqxx", "-lprotobuf",
+                  *libraries.split())
         self.check_programs(self.folder / "programs")
 
     def check_cmake(self, origin: str, target: str) -> None:
         """No standard is set, so the targets must raise the programs to theirs and no further."""
         suffix = "_cxx20" if target.endswith("cxx20") else ""
         self.source.write_text(unit_of_programs(20 if suffix else 23))
-        # The component etcd brings cpp-httplib.
-        libraries = f"coterie::{target};coterie::asio{suffix};coterie::etcd{suffix}"
+        libraries = f"coterie::{target};coterie::asio{suffix};coterie::httplib{suffix}"
         self.call("cmake", "-S", ROOT / "tests/consumers/programs", "-B", "built", "-G", "Ninja", origin,
                   f"-DSOURCE={self.source}", f"-DLIBRARIES={libraries}")
         self.call("cmake", "--build", "built", "--parallel", "1")

@@ -8,7 +8,7 @@ if(REPOSITORY)
     FetchContent_Declare(coterie GIT_REPOSITORY ${REPOSITORY} GIT_TAG main)
     FetchContent_MakeAvailable(coterie)
 else()
-    find_package(coterie CONFIG REQUIRED COMPONENTS asio etcd)
+    find_package(coterie CONFIG REQUIRED COMPONENTS asio httplib)
 endif()
 
 add_executable(programs ${SOURCE})

@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: BSL-1.0
+# components_test.py sets COMPONENTS, OWN_SEARCH (before, after or never), and CHECKOUT or coterie_ROOT.
+cmake_minimum_required(VERSION 3.25)
+project(consumer LANGUAGES CXX)
+
+macro(find_own_packages)
+    find_package(absl CONFIG REQUIRED)
+    find_package(Protobuf CONFIG QUIET)
+    find_package(Protobuf MODULE REQUIRED)
+    find_package(gRPC CONFIG REQUIRED)
+    find_package(httplib CONFIG QUIET)
+    find_package(libpqxx CONFIG QUIET)
+endmacro()
+
+if(OWN_SEARCH STREQUAL "before")
+    find_own_packages()
+endif()
+if(CHECKOUT)
+    set(COTERIE_COMPONENTS ${COMPONENTS})
+    add_subdirectory(${CHECKOUT} coterie)
+else()
+    find_package(coterie CONFIG REQUIRED COMPONENTS ${COMPONENTS})
+endif()
+if(OWN_SEARCH STREQUAL "after")
+    find_own_packages()
+endif()
+
+# Each of these is true, and links only with its library.
+set(abseil "!absl::UnavailableError(\"down\").ok()")
+set(grpc "grpc::Status::OK.ok()")
+set(httplib "httplib::Server().is_valid()")
+set(pqxx "pqxx::to_string(1) == \"1\"")
+set(protobuf "google::protobuf::io::ArrayInputStream(\"\", 0).ByteCount() == 0")
+foreach(name IN LISTS COMPONENTS)
+    file(CONFIGURE OUTPUT ${name}.cpp CONTENT "#include <coterie/adapt/${name}.hpp>\nint main() { return !(${${name}}); }\n")
+    add_executable(with_${name} ${name}.cpp)
+    target_link_libraries(with_${name} PRIVATE coterie::${name}_cxx20)
+endforeach()
