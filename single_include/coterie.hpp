@@ -4361,6 +4361,23 @@ template <class T>
 concept has_encoding = requires(const T& x) { encoding<T>::of(x); };
 
 template <class T>
+inline constexpr bool holds_protobuf = false;
+
+template <class Key>
+void refuse_protobuf() {
+    static_assert(!holds_protobuf<Key>,
+                  "a key or a set element cannot be or hold a protobuf message: its bytes are not "
+                  "canonical, so nodes could take one key for two. Use a field of it as the key");
+}
+
+template <class Key>
+constexpr bool check_key() {
+
+    (void)&refuse_protobuf<Key>;
+    return true;
+}
+
+template <class T>
 concept never_nan =
     std::has_unique_object_representations_v<T> || requires { typename T::traits_type; };
 
@@ -4397,7 +4414,10 @@ template <class T>
         if (detail::has_nan(b)) return detail::has_nan(a) && detail::compare_with_nan(a, b) < 0;
         if (detail::has_nan(a)) return true;
     }
-    return a < b;
+    if constexpr (requires { a < b; })
+        return a < b;
+    else
+        return encoding<T>::compare(a, b) < 0;
 }
 
 template <class T>
@@ -7013,7 +7033,8 @@ constexpr bool has_keyed_hash() {
     } else if constexpr (hashed_as_variant<T>) {
         return has_portable_alternatives<std::remove_cv_t<T>>;
     } else {
-        return Portable ? hashed_wide<T> : hashable<T>;
+
+        return holds_protobuf<T> || (Portable ? hashed_wide<T> : hashable<T>);
     }
 }
 
@@ -7096,7 +7117,7 @@ constexpr void absorb_parts(word_hash& h, const hash_key& key, const T& x) {
     } else if constexpr (Rule == hashed_by::equality && !hashable<T>) {
 
         absorb_encoding(h, key, x);
-    } else {
+    } else if constexpr (!holds_protobuf<T>) {
         h.absorb(std::hash<T>()(x));
     }
 }
@@ -7144,6 +7165,7 @@ constexpr void absorb(word_hash& h, const hash_key& key, const T& x) {
 
 template <class T>
 constexpr std::uint64_t hash_by_equality(const hash_key& key, const T& x) {
+    static_assert(check_key<T>());
     word_hash h(key);
     absorb<hashed_by::equality>(h, key, x);
     return h.finish();
@@ -7189,6 +7211,7 @@ inline hash_key_scope::~hash_key_scope() { detail::scoped_hash_key = before_; }
 template <class... T>
     requires(sizeof...(T) > 0)
 constexpr std::uint64_t hash_of(const hash_key& key, const T&... values) {
+    static_assert((detail::check_key<T>() && ...));
     detail::word_hash h(key);
     (detail::absorb<detail::hashed_by::content>(h, key, values), ...);
     return h.finish();
@@ -7972,6 +7995,13 @@ template <versioned T>
 
 // <coterie/crdt/lattice.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+
+template <class T>
+concept register_value =
+    std::totally_ordered<T> || (std::equality_comparable<T> && coterie::detail::has_encoding<T>);
+
+template <class T>
+concept sorted_key = std::totally_ordered<T> || coterie::detail::holds_protobuf<T>;
 
 template <class L>
 concept lattice = std::regular<L> && requires(L& a, const L& b) {
@@ -10123,6 +10153,8 @@ std::vector<std::byte> seal(const L& value) {
                 "coterie: crdt::seal wrote a value that opens only with a larger "
                 "decode_limits::max_depth; call crdt::try_seal with the reader's limits\n",
                 stderr);
+        } else if (!read_back.has_value()) {
+            std::fputs("coterie: crdt::seal wrote a value that does not decode\n", stderr);
         }
     }
     return bytes;
@@ -10378,6 +10410,11 @@ constexpr bool check_order() {
                   "Use a type whose <=> gives std::strong_ordering");
     if constexpr (order_kind_of<T>() == order_kind::unknown) warn_of_unknown_order<T>();
     return true;
+}
+
+template <class T>
+constexpr bool check_sorted_key() {
+    return check_order<T>() && coterie::detail::check_key<T>();
 }
 
 template <class Timestamp>
@@ -10705,6 +10742,7 @@ struct container_codec {
     using encoded_as = std::vector<Element>;
 
     static void encode(writer& w, const C& x) {
+        if constexpr (keyed_container<C>) static_assert(check_key<typename C::key_type>());
         std::size_t size = 0;
         if constexpr (forward_container<C>) {
             for (auto at = x.begin(); at != x.end(); ++at) ++size;
@@ -11943,6 +11981,8 @@ public:
     }
 
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const dot_values& other) const {
+
+        if constexpr (coterie::detail::holds_protobuf<V>) return std::nullopt;
         for (const entry& e : other.entries_) {
             const V* const own = find(e.at);
             if (own != nullptr && !detail::is_same_value(*own, e.value())) return e.at;
@@ -12981,12 +13021,12 @@ private:
 // <coterie/crdt/g_set.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <std::totally_ordered T>
+template <sorted_key T>
 class two_phase_set;
 
-template <std::totally_ordered T>
+template <sorted_key T>
 class g_set : public detail::journaled<g_set<T>> {
-    static_assert(detail::check_order<T>());
+    static_assert(detail::check_sorted_key<T>());
 
 public:
     using value_type = T;
@@ -13051,7 +13091,7 @@ private:
     detail::layered_set<T> elements_;
 };
 
-template <std::totally_ordered T>
+template <sorted_key T>
 class two_phase_set : public detail::journaled<two_phase_set<T>> {
     struct cursor;
 
@@ -13253,11 +13293,11 @@ template <countable_timestamp T>
 // <coterie/crdt/lww_map.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <std::totally_ordered Key, std::totally_ordered Value,
+template <sorted_key Key, register_value Value,
           std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_map : public detail::journaled<lww_map<Key, Value, Timestamp, Replica>> {
-    static_assert(detail::check_order<Key>() && detail::check_time_order<Timestamp>());
+    static_assert(detail::check_sorted_key<Key>() && detail::check_time_order<Timestamp>());
     struct cursor;
 
 public:
@@ -13453,7 +13493,7 @@ private:
     coterie::detail::content_count alive_;
 };
 
-template <std::totally_ordered Key, std::totally_ordered Value, std::totally_ordered Timestamp,
+template <sorted_key Key, register_value Value, std::totally_ordered Timestamp,
           causality::replica_name Replica>
 void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;
@@ -13507,7 +13547,7 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
 // <coterie/crdt/lww_register.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <std::totally_ordered T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
+template <register_value T, std::totally_ordered Timestamp = causality::hybrid_timestamp,
           causality::replica_name Replica = causality::replica_id>
 class lww_register {
     static_assert(detail::check_time_order<Timestamp>() && detail::check_order<Replica>());
@@ -13621,7 +13661,7 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
 // <coterie/crdt/mv_register.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <std::totally_ordered T, causality::replica_name Replica = causality::replica_id>
+template <register_value T, causality::replica_name Replica = causality::replica_id>
 class mv_register
     : public detail::causal_value<mv_register<T, Replica>,
                                   detail::dot_values<T, Replica, detail::sorted_rows>, Replica> {
@@ -14702,14 +14742,13 @@ struct store_for;
 
 }
 
-template <std::totally_ordered Key, lattice Value,
-          causality::replica_name Replica = causality::replica_id>
+template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
 class or_map
     : public detail::causal_value<
           or_map<Key, Value, Replica>,
           detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
           Replica> {
-    static_assert(detail::check_order<Key>());
+    static_assert(detail::check_sorted_key<Key>());
     struct cursor;
 
 public:
@@ -14945,7 +14984,7 @@ struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
 
 }
 
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 class or_map<Key, Value, Replica>::lent_value {
 public:
     lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
@@ -14974,7 +15013,7 @@ private:
     rows_type::place at_;
 };
 
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
                                                                   F& f, or_map& delta) {
@@ -15005,7 +15044,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
     return std::nullopt;
 }
 
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 template <class F>
 std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
                                                                   F& f, or_map& delta) {
@@ -15040,7 +15079,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     return std::nullopt;
 }
 
-template <std::totally_ordered Key, lattice Value, causality::replica_name Replica>
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
 template <class V>
 void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
                                           const value_store& old,
@@ -16737,6 +16776,8 @@ template <std::regular T, causality::replica_name Replica = causality::replica_i
     requires keyed_hashable<T>
 class or_set
     : public detail::causal_value<or_set<T, Replica>, detail::dot_table<T, Replica>, Replica> {
+    static_assert(coterie::detail::check_key<T>());
+
 public:
 
     static constexpr wire_type type_on_wire = wire_type::or_set;
@@ -16832,11 +16873,11 @@ private:
 // <coterie/crdt/rw_set.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-template <std::totally_ordered T, causality::replica_name Replica = causality::replica_id>
+template <sorted_key T, causality::replica_name Replica = causality::replica_id>
 class rw_set : public detail::causal_value<
                    rw_set<T, Replica>,
                    detail::keyed_stores<T, detail::dot_values<bool, Replica>, Replica>, Replica> {
-    static_assert(detail::check_order<T>());
+    static_assert(detail::check_sorted_key<T>());
     struct cursor;
 
 public:
@@ -45277,6 +45318,7 @@ void basic_replicated<S, M>::take_command(const entry& e, output& out) {
         sessions_.judge(e.client, e.sequence, e.acknowledged, ~std::uint64_t{0});
     if (verdict == session_verdict::apply) {
         answer a = machine_.apply(e.command);
+        if constexpr (is_stored) disk_.check_answer(*this, a);
         if (e.client == session_) finish(session_base_ + e.sequence, &a, out);
         sessions_.keep(e.client, e.sequence, std::move(a));
         return;
@@ -45801,6 +45843,14 @@ public:
     template <class R>
     void receive(R& r, const std::string& from, const typename R::message& m, steady_time now,
                  typename R::output& out);
+
+    template <class R, class Answer>
+    void check_answer(R& r, const Answer& a) const {
+        if constexpr (coterie::detail::holds_protobuf<Answer>) {
+            if (r.is_on_disk() && !coterie::try_encode(a, no_limits).has_value())
+                store_of(r).fail("a result of apply does not decode; its strings must be UTF-8");
+        }
+    }
 
     template <class Message>
     [[nodiscard]] bool must_refuse(const Message& m) const noexcept {
@@ -60951,6 +61001,7 @@ template <class Key>
 
 template <class Identity, class Key>
 [[nodiscard]] std::uint64_t token_for(const Identity& identity, const Key& key) {
+    static_assert(coterie::detail::check_key<Key>());
     const coterie::detail::key_encoding scope;
     return identity.token_of(key);
 }
@@ -70786,7 +70837,7 @@ template <class State>
 // <coterie/replication/last_writer_wins.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-template <std::totally_ordered T>
+template <crdt::register_value T>
 class last_writer_wins {
 public:
     using update = std::optional<T>;

@@ -28,7 +28,7 @@ using greeter::Greeter;
 using greeter::Text;
 
 // A greeting may be sent twice. Without is_idempotent, UNAVAILABLE would end the call.
-constexpr retry::retry_policy<> policy{
+constexpr retry::retry_policy<> patient{
     .backoff = {.cap = std::chrono::seconds(2)},
     .max_attempts = retry::unlimited_attempts,
     .is_idempotent = true,
@@ -42,7 +42,7 @@ bool greet(Greeter::Stub& stub, retry::ratio_budget& budget, const char* name) {
     Text response;
 
     const grpc::Status status =
-        adapt::with_retry(policy, adapt::grpc_call([&](grpc::ClientContext& context) {
+        adapt::with_retry(patient, adapt::grpc_call([&](grpc::ClientContext& context) {
                               return stub.Greet(&context, request, &response);
                           }),
                           adapt::retry_options{.budget = budget});
@@ -94,5 +94,7 @@ int main() {
         std::this_thread::sleep_for(std::chrono::seconds(1));
         return std::make_unique<server>(address);
     });
-    return greet(stub, budget, "again") ? 0 : 1;
+    const bool has_survived = greet(stub, budget, "again");
+    second.wait();
+    return has_survived ? 0 : 1;
 }
