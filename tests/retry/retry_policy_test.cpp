@@ -137,6 +137,11 @@ TEST_CASE("a server cannot impose more than max_retry_after") {
         policy.backoff = {.base = hours(6)};
         CHECK(throttled_wait(policy, hours(5)) == hours(6));
     }
+    SECTION("a wait that just fits the deadline is limited too") {
+        policy.min_attempt_time = hours(1);
+        policy.total_time = hours(6);
+        CHECK(throttled_wait(policy, hours(5)) == coterie::unexpected(stop_reason::pushback));
+    }
     SECTION("the deadline is the first reason") {
         policy.total_time = hours(2);
         CHECK(throttled_wait(policy, hours(5)) == coterie::unexpected(stop_reason::deadline));

@@ -282,7 +282,8 @@ retry_state<Backoff, Budget, Observer>::next_delay(
     auto slack = deadline_.remaining(saturating_add(now, earliest));
     if (policy_->min_attempt_time.count() > 0) slack -= policy_->min_attempt_time;
     // A wait beyond the deadline ends the call for that reason.
-    if (earliest > drawn && earliest > policy_->max_retry_after && slack.count() > 0)
+    const bool is_too_long = earliest > drawn && earliest > policy_->max_retry_after;
+    if (is_too_long && deadline_.allows(saturating_add(now, earliest), policy_->min_attempt_time))
         return unexpected(stop_reason::pushback);
     return earliest + detail::draw_spread(latest - earliest, slack, random);
 }
