@@ -31,13 +31,14 @@ PAGES = sorted(SITE.rglob("*.html"))
 WITHOUT_ENTRY = re.compile(r"""
     \b(operator|constructor)              # Sphinx and clang spell these differently.
     | ^\w+::(to_string|make_error_code)/  # The modules' namespaces repeat these functions of coterie.
-    | ^codec::                            # Only specialisations have members.
+    | ^(codec|retry::result_traits)::     # Only specialisations have members.
     | ^hosted::type$ | ^placement::hash_ring::moved/  # These are a base class and a private friend.
 """, re.VERBOSE)
 MEMBER_WITHOUT_ENTRY = re.compile(r"""
     ::(const_iterator|iterator|promise_type)::  # These types are unspecified.
     | ::\(using\ enum                           # The enumerators are listed in their enumeration.
     | ^codec:: | ^protocol_output::             # clang adds the members of specialisations.
+    | ^retry::result_traits::                   # Only specialisations have members.
     | ^placement::hash_ring::moved$             # This is a private friend.
     | ^crdt::\w+::operator=$                    # The implicit assignment hides that of the base.
     | ^crdt::(g_set|two_phase_set|lww_map)::operator==$  # clang adds a protected friend that compares their bases.
