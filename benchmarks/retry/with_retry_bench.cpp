@@ -43,7 +43,7 @@ auto retried(coterie::retry::retry_policy<> policy) {
     };
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool retries_registered = [] {
     bench::measure_call("plain_loop", {}, [] { return plain_loop(false); });
     bench::measure_call("with_retry", bench::at_most("plain_loop", 2), retried({}));
     bench::measure_call("plain_loop_deadline", {}, [] { return plain_loop(true); });

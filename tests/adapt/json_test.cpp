@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #include <coterie/adapt/json.hpp>
+#include <coterie/core/random.hpp>
 #include <coterie/crdt/fields.hpp>
+#include <coterie/retry/error.hpp>
 
 #include <chrono>
 #include <string>
