@@ -11,6 +11,7 @@
 // Source: Kingsbury, the nemesis of Jepsen, https://jepsen.io; for the calm at the end: Greef, "Random
 // fuzzy thoughts", TigerBeetle, 2023 (safety in the storm, liveness after it).
 
+#include <cstdio>
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -82,7 +83,8 @@ struct nemesis_profile {
     /// The longest time of a sync.
     std::chrono::nanoseconds sync = std::chrono::seconds(1);
     probability disk_failing = percent(50);
-    /// Whether a majority is always up: neither down nor paused, nor with a frozen clock. Set it to false for one node.
+    /// Whether a majority is always up: neither down nor paused, nor with a frozen clock. With one or two nodes that
+    /// allows no crash, and draw_script() says so on stderr, once.
     bool minority_down = true;
 
     /// Returns the name of the first invalid option and what was expected, or null.
@@ -121,12 +123,14 @@ class script_drawer {
     using nanoseconds = std::chrono::nanoseconds;
 
 public:
-    script_drawer(const nemesis_profile& profile, std::span<const std::string> nodes, G& random)
+    /// The last `clients` of the nodes get only the faults of links.
+    script_drawer(const nemesis_profile& profile, std::span<const std::string> nodes, G& random,
+                  std::size_t clients = 0)
         : profile_(profile),
           nodes_(nodes),
           random_(random),
-          busy_(nodes.size()),
-          out_(nodes.size()) {}
+          busy_(nodes.size() - clients),
+          out_(nodes.size() - clients) {}
 
     fault_script draw() {
         for (nanoseconds t = pause(profile_.between); t < profile_.duration;
@@ -193,8 +197,8 @@ private:
 
     // A node that has no fault until `t`, and has one until `end` now.
     std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
-        if (nodes_.empty()) return {};
-        const std::size_t node = coterie::detail::index_below(random_, nodes_.size());
+        if (busy_.empty()) return {};
+        const std::size_t node = coterie::detail::index_below(random_, busy_.size());
         if (busy_[node] > t) return {};
         busy_[node] = end;
         return node;
@@ -203,7 +207,7 @@ private:
     std::optional<std::size_t> claim_out(nanoseconds t, nanoseconds end) {
         const auto out = static_cast<std::size_t>(
             std::count_if(out_.begin(), out_.end(), [&](nanoseconds until) { return until > t; }));
-        if (profile_.minority_down && (out + 1) * 2 >= nodes_.size()) return {};
+        if (profile_.minority_down && (out + 1) * 2 >= out_.size()) return {};
         const auto node = claim(t, end);
         if (node) out_[*node] = end;
         return node;
@@ -338,12 +342,19 @@ private:
     std::vector<nanoseconds> out_;
 };
 
+inline void warn_of_no_crashes() {
+    [[maybe_unused]] static const int once = std::fputs(
+        "draw_script draws no crash for one or two nodes: set minority_down to false\n", stderr);
+}
+
 }  // namespace detail
 
 template <random_bit_generator G>
 fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
                          G&& random) {
     COTERIE_DETAIL_REQUIRE_VALID(profile);
+    if (profile.minority_down && profile.weights.crash > 0 && nodes.size() < 3)
+        detail::warn_of_no_crashes();
     return detail::script_drawer(profile, nodes, random).draw();
 }
 

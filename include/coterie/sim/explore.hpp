@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Runs a scenario with many seeds, on all cores, and makes the first failure small.
+// Runs a scenario with many seeds, on all cores, and makes the first failure small. For most tests, sim/test.hpp
+// writes the scenario.
 //
 //   struct my_scenario {
 //       sim::scenario_setup setup(std::uint64_t seed) const;          // draws nodes, operations, faults
@@ -28,14 +29,15 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/clock.hpp>
+#include <coterie/sim/detail/guarded_run.hpp>
+#include <coterie/sim/detail/failure_diagram.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>
 #include <coterie/sim/shrink.hpp>
-#include <coterie/trace/space_time_diagram.hpp>
+#include <coterie/trace/space_time_diagram.hpp>  // IWYU pragma: export
 #include <coterie/trace/trace.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
@@ -84,8 +86,9 @@ struct exploration {
 
 /// Runs a scenario with many seeds, and makes the first failure small.
 ///
-/// It stops at the smallest seed that fails. Complexity: a run for each seed, and those of `shrink`. Thread safety: it
-/// calls the scenario's functions from several threads.
+/// It stops at the smallest seed that fails. An exception of `run` is a failure, and one of `setup` reaches the caller.
+/// Complexity: a run for each seed, and those of `shrink`.
+/// Thread safety: it calls the scenario's functions from several threads.
 template <scenario S>
 [[nodiscard]] exploration explore(const S& s, seed_range seeds,
                                   const explore_options& options = {});
@@ -125,8 +128,8 @@ struct nondeterminism {
     }
 };
 
-/// Checks that a scenario depends on its seed alone: runs it twice and compares. Returns: the result, if both are
-/// equal.
+/// Checks that a scenario depends on its seed alone: runs it twice, and compares the results and the traces with the
+/// content of their messages. Returns: the result, if both runs are equal.
 template <scenario S>
 [[nodiscard]] expected<scenario_result, nondeterminism> check_determinism(const S& s,
                                                                           std::uint64_t seed);
@@ -144,8 +147,9 @@ public:
         : scenario_(s), seeds_(seeds), report_(report), failed_(seeds.count) {}
 
     exploration run(unsigned threads) {
+        if (threads == 0) threads = std::thread::hardware_concurrency();
         std::vector<std::thread> others;
-        for (unsigned i = 1; i < threads; ++i) others.emplace_back([this] { work(false); });
+        for (unsigned i = 1; i < threads && i < seeds_.count; ++i) others.emplace_back([this] { work(false); });
         work(report_ != nullptr);
         for (std::thread& t : others) t.join();
         if (told_ != began_ && !failure_)
@@ -168,8 +172,10 @@ private:
         for (;;) {
             const std::uint64_t nth = next_.fetch_add(1, std::memory_order_relaxed);
             if (nth >= failed_.load(std::memory_order_relaxed)) break;
-            scenario_setup setup = scenario_.setup(seeds_.first + nth);
-            scenario_result result = scenario_.run(setup, nullptr);
+            std::optional<scenario_setup> setup;
+            scenario_result result = guarded_run([&] {
+                return scenario_.run(setup.emplace(scenario_.setup(seeds_.first + nth)), nullptr);
+            });
             done.push_back({nth, result.hash, result.events});
             if (!result.passed) fail(nth, std::move(setup), std::move(result));
             if (tells) tell_progress(nth + 1);
@@ -178,7 +184,7 @@ private:
         outcomes_.insert(outcomes_.end(), done.begin(), done.end());
     }
 
-    void fail(std::uint64_t nth, scenario_setup setup, scenario_result result) {
+    void fail(std::uint64_t nth, std::optional<scenario_setup> setup, scenario_result result) {
         const std::scoped_lock lock(mutex_);
         if (nth >= failed_.load(std::memory_order_relaxed)) return;
         failed_.store(nth, std::memory_order_relaxed);
@@ -206,11 +212,11 @@ private:
             // In any order the same.
             sum.hash += coterie::detail::mix64(o.hash ^ coterie::detail::mix64(o.nth));
         }
-        if (failure_)
-            sum.failure.emplace(
-                std::move(failure_->first), failure_->second,
-                shrunk_failure{
-                    .setup = {}, .result = failure_->second, .runs = 0, .is_minimal = false});
+        if (!failure_) return sum;
+        auto& [setup, result] = *failure_;
+        // A `setup` that has thrown does so again here, on the caller's thread.
+        if (!setup) setup = scenario_.setup(seeds_.first + failed);
+        sum.failure = found_failure{*setup, result, {.setup = *setup, .result = result}};
         return sum;
     }
 
@@ -222,7 +228,7 @@ private:
     std::atomic<std::uint64_t> failed_;
     std::mutex mutex_;
     std::vector<outcome> outcomes_;
-    std::optional<std::pair<scenario_setup, scenario_result>> failure_;
+    std::optional<std::pair<std::optional<scenario_setup>, scenario_result>> failure_;
     clock::time_point began_ = clock::now();
     clock::time_point told_ = began_;
 };
@@ -242,7 +248,7 @@ inline std::string describe_size(const scenario_setup& setup) {
     std::string text;
     append_things(text, setup.nodes, " node");
     append_things(text.append(", "), setup.operations, " operation");
-    append_things(text.append(", "), setup.faults.faults.size(), " fault");
+    append_things(text.append(", "), count_faults(setup.faults), " fault");
     return text;
 }
 
@@ -291,44 +297,11 @@ inline void find_difference(const trace::trace& a, const trace::trace& b, nondet
     n.second_text = text(b, i);
 }
 
-/// The last messages of a run that a diagram has room to label.
-inline constexpr std::size_t labelled_messages = 100;
-
-/// The time from which a trace has so few messages; the earliest time if it has no more.
-inline steady_time labelled_from(const trace::trace& t) {
-    std::size_t messages = 0;
-    for (std::size_t i = t.size(); i > 0; --i) {
-        if (t[i - 1].kind != trace::trace_kind::send) continue;
-        if (++messages == labelled_messages) return t[i - 1].at;
-    }
-    return steady_time::min();
-}
-
-/// Draws the run of a failure into a file, or its end if it is long. Returns: what is to be said of that.
-inline std::string draw_failure(const trace::trace& t, const found_failure& f,
-                                const std::string& path) {
-    std::FILE* const file = std::fopen(path.c_str(), "wb");
-    const steady_time from = labelled_from(t);
-    bool written = false;
-    if (file != nullptr) {
-        const std::string& failure = f.shrunk.result.failure;
-        const std::string svg =
-            to_svg(t, {.title = failure.substr(0, failure.find('\n')), .part = {.from = from}});
-        written = std::fwrite(svg.data(), 1, svg.size(), file) == svg.size();
-        written = std::fclose(file) == 0 && written;
-    }
-    if (!written) return path + " cannot be written\n";
-    return (from == steady_time::min() ? "drawn in " : "the end is drawn in ") + path + "\n";
-}
-
 }  // namespace detail
 
 template <scenario S>
 exploration explore(const S& s, seed_range seeds, const explore_options& options) {
-    const unsigned cores = std::max(std::thread::hardware_concurrency(), 1U);
-    const unsigned wanted = options.threads == 0 ? cores : options.threads;
-    const auto threads = static_cast<unsigned>(std::min<std::uint64_t>(wanted, seeds.count));
-    exploration sum = detail::sweep(s, seeds, options.report).run(std::max(threads, 1U));
+    exploration sum = detail::sweep(s, seeds, options.report).run(options.threads);
     if (!sum.failure) return sum;
     found_failure& f = *sum.failure;
     detail::report(options.report, detail::describe_found(f, options.replay_command));
@@ -337,18 +310,19 @@ exploration explore(const S& s, seed_range seeds, const explore_options& options
     if (options.recorder == nullptr && options.diagram.empty()) return sum;
     trace::trace own;
     trace::trace& recorder = options.recorder != nullptr ? *options.recorder : own;
-    (void)s.run(f.shrunk.setup, &recorder);
+    (void)detail::guarded_run([&] { return s.run(f.shrunk.setup, &recorder); });
     if (!options.diagram.empty())
-        detail::report(options.report, detail::draw_failure(recorder, f, options.diagram));
+        detail::report(options.report, detail::draw_failure(recorder, f.shrunk.result, options.diagram));
     return sum;
 }
 
 template <scenario S>
 expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
-    trace::trace traces[2];
+    constexpr trace::trace_options exact{.max_text = ~std::size_t{0}, .hashes_messages = true};
+    trace::trace traces[] = {trace::trace(exact), trace::trace(exact)};
     nondeterminism n{.first = s.run(s.setup(seed), &traces[0]),
                      .second = s.run(s.setup(seed), &traces[1])};
-    if (n.first == n.second) return n.first;
+    if (n.first == n.second && traces[0].hash() == traces[1].hash()) return n.first;
     detail::find_difference(traces[0], traces[1], n);
     return unexpected(std::move(n));
 }

@@ -404,7 +404,9 @@ void network<Message>::lose(trace::node_id from, trace::node_id to, trace::messa
 template <class Message>
 void network<Message>::tell(trace::trace_kind kind, trace::node_id at, trace::node_id peer,
                             trace::message_number number, const Message& m) {
-    world_->recorder()->record(world_->now(), kind, at, peer, number, detail::describe_message(m));
+    std::string label = detail::describe_message(m);
+    if (world_->recorder()->options().hashes_messages) label += detail::content_mark(m, label);
+    world_->recorder()->record(world_->now(), kind, at, peer, number, label);
 }
 
 template <class Message>

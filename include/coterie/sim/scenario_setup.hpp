@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
@@ -78,6 +79,8 @@ struct scenario_result {
     std::uint64_t hash = 0;
     /// The number of events of the world.
     std::uint64_t events = 0;
+    /// The true time at which the failure showed, if it is known. The diagram ends there.
+    std::optional<steady_time> failed_at = std::nullopt;
 
     friend COTERIE_DETAIL_CONSTEXPR bool operator==(const scenario_result&,
                                                     const scenario_result&) = default;

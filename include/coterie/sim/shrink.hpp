@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Makes a failure small: fewer faults, nodes and operations, and rounder times. The smaller run must fail in the same
-// way.
+// Makes a failure small: fewer faults, nodes and operations, and earlier and rounder times. The smaller run must fail
+// in the same way. A `calm` stays where it is, because a test may rely on it: without it a correct program fails too.
 //
 //   const auto small = sim::shrink(scenario, setup, result, {.max_runs = 1000});
 //   print(to_string(small.setup));
@@ -17,6 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/sim/fault_kind.hpp>
+#include <coterie/sim/detail/guarded_run.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/link_change.hpp>
@@ -48,7 +50,7 @@ struct shrunk_failure {
     bool is_minimal = false;
 };
 
-/// Makes a failure small: fewer faults, nodes and operations, rounder times.
+/// Makes a failure small: fewer faults, nodes and operations, earlier and rounder times.
 ///
 /// The smaller run fails in the same way as `setup` did with `result`. Requires: it failed. Complexity: at most
 /// max_runs runs. For f faults, ddmin needs O(f^2) runs at worst, and O(log f) if one fault alone is to blame.
@@ -59,6 +61,14 @@ template <scenario S>
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+inline bool is_calm(const fault& f) { return f.kind == fault_kind::calm; }
+
+/// Returns the number of faults without the calm.
+inline std::size_t count_faults(const fault_script& script) {
+    const auto calms = std::count_if(script.faults.begin(), script.faults.end(), is_calm);
+    return script.faults.size() - static_cast<std::size_t>(calms);
+}
 
 template <class S>
 class shrinker {
@@ -87,7 +97,7 @@ private:
     bool accept(scenario_setup candidate) {
         if (is_spent()) return false;
         ++best_.runs;
-        scenario_result result = scenario_.run(candidate, nullptr);
+        scenario_result result = guarded_run([&] { return scenario_.run(candidate, nullptr); });
         if (!same_failure(result, way_)) return false;
         best_.setup = std::move(candidate);
         best_.result = std::move(result);
@@ -104,8 +114,8 @@ private:
     bool drop_faults() {
         bool better = false;
         std::size_t parts = 1;
-        while (!best_.setup.faults.faults.empty() && !is_spent()) {
-            const std::size_t count = best_.setup.faults.faults.size();
+        while (count_faults(best_.setup.faults) > 0 && !is_spent()) {
+            const std::size_t count = count_faults(best_.setup.faults);
             parts = std::min(parts, count);
             if (drop_one_of(parts)) {
                 better = true;
@@ -120,13 +130,16 @@ private:
     }
 
     bool drop_one_of(std::size_t parts) {
-        const faults& all = best_.setup.faults.faults;
-        const std::size_t count = all.size();
+        const std::size_t count = count_faults(best_.setup.faults);
         for (std::size_t part = 0; part < parts; ++part) {
-            const auto begin = static_cast<std::ptrdiff_t>(part * count / parts);
-            const auto end = static_cast<std::ptrdiff_t>((part + 1) * count / parts);
-            faults rest(all.begin(), all.begin() + begin);
-            rest.insert(rest.end(), all.begin() + end, all.end());
+            const std::size_t begin = part * count / parts;
+            const std::size_t end = (part + 1) * count / parts;
+            faults rest;
+            std::size_t position = 0;
+            for (const fault& f : best_.setup.faults.faults) {
+                if (is_calm(f) || position < begin || position >= end) rest.push_back(f);
+                if (!is_calm(f)) ++position;
+            }
             if (accept_faults(std::move(rest))) return true;
         }
         return false;
@@ -177,9 +190,11 @@ private:
         return accept_faults(std::move(candidate));
     }
 
-    // A rounder time, no more of a link's troubles than it takes, and shorter pauses.
+    // An earlier and rounder time, no more of a link's troubles than it takes, and shorter pauses.
     bool simplify(std::size_t i) {
-        bool better = round_time(i);
+        if (is_calm(best_.setup.faults.faults[i])) return false;
+        bool better = move_earlier(i);
+        better |= round_time(i);
         better |= drop_trouble(i, &link_change::loss);
         better |= drop_trouble(i, &link_change::delay);
         better |= drop_trouble(i, &link_change::duplicate);
@@ -203,13 +218,44 @@ private:
         return rest != link_change{} && try_change(i, [&](fault& f) { f.change = rest; });
     }
 
+    // Returns the time of the calm that ends a fault.
+    [[nodiscard]] std::chrono::nanoseconds calm_after(std::chrono::nanoseconds at) const {
+        auto next = std::chrono::nanoseconds::max();
+        for (const fault& f : best_.setup.faults.faults)
+            if (is_calm(f) && f.at >= at) next = std::min(next, f.at);
+        return next;
+    }
+
+    // Shortens the gap before a fault by whole seconds. The faults after it move with it, because a failure often
+    // depends on their distances.
+    bool move_earlier(std::size_t i) {
+        const faults before = best_.setup.faults.faults;
+        const std::chrono::nanoseconds from = before[i].at;
+        const std::chrono::nanoseconds calm = calm_after(from);
+        std::chrono::nanoseconds gap = from;
+        for (const fault& f : before) {
+            // A fault that follows a calm must not shorten it.
+            if (is_calm(f) && f.at < from) return false;
+            if (f.at < from) gap = std::min(gap, from - f.at);
+        }
+        const std::int64_t seconds = gap / std::chrono::seconds(1);
+        return lower(seconds, std::int64_t{0}, [&](std::int64_t left) {
+            faults moved = before;
+            for (fault& f : moved)
+                if (f.at >= from && f.at < calm) f.at -= std::chrono::seconds(seconds - left);
+            return moved != before && accept_faults(std::move(moved));
+        });
+    }
+
     // To whole seconds, or else to tenths, to the next above or below.
     bool round_time(std::size_t i) {
         const std::chrono::nanoseconds now = best_.setup.faults.faults[i].at;
         for (const auto unit : {std::chrono::milliseconds(1'000), std::chrono::milliseconds(100)}) {
             if (now % unit == std::chrono::nanoseconds(0)) return false;
-            for (const auto n : {now / unit, now / unit + 1})
+            for (const auto n : {now / unit, now / unit + 1}) {
+                if (n * unit >= calm_after(now)) continue;
                 if (try_change(i, [&](fault& f) { f.at = n * unit; })) return true;
+            }
         }
         return false;
     }

@@ -318,7 +318,7 @@ bool world::on(trace::node_id id, F&& f) {
     if (!n.is_up()) return false;
     T* const object = program<T>(id);
     const hash_key_scope scope(hash_key_);
-    n.run([&] { std::forward<F>(f)(*object); });
+    n.run([&] { std::apply(std::forward<F>(f), std::tie(*object)); });
     return true;
 }
 

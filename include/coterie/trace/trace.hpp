@@ -114,6 +114,8 @@ struct trace_options {
     std::size_t keep = 10'000'000;
     /// The most bytes to keep of a text.
     std::size_t max_text = 1024;
+    /// Whether a simulated network adds a hash of each message to its label, so that two runs can be compared.
+    bool hashes_messages = false;
 
     /// Returns null: every value of these options is valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
@@ -133,6 +135,9 @@ public:
 
     trace() = default;
     explicit trace(trace_options options);
+
+    /// Returns the options.
+    [[nodiscard]] const trace_options& options() const noexcept { return options_; }
 
     /// Sets the name of a node. Requires: node < max_nodes.
     void name_node(node_id node, std::string_view name);

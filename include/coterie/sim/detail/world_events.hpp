@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
@@ -37,6 +38,15 @@ protected:
 struct event {
     event_target* target;
     std::uint64_t token;
+};
+
+/// Where the last exception has left a program.
+struct COTERIE_DETAIL_PROCESS_WIDE exception_site {
+    std::string text;
+    steady_time at;
+
+    /// While this is set, worlds write here and not to stderr. Shrinking would repeat the line hundreds of times.
+    static inline constinit thread_local exception_site* current = nullptr;
 };
 
 /// The events of one world.
@@ -171,6 +181,10 @@ COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) co
     text += whose;
     text += " at ";
     append_duration(text, now_.time_since_epoch());
+    if (exception_site::current != nullptr) {
+        *exception_site::current = {.text = text, .at = now_};
+        return;
+    }
     std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
 }
 
