@@ -13,6 +13,7 @@
 //     #define COTERIE_WITH_REPLICATION
 //     #define COTERIE_WITH_SIM
 //     #define COTERIE_WITH_TRACE
+//     #define COTERIE_WITH_SIM_TEST
 //
 // Boost Software License - Version 1.0 - August 17th, 2003
 //
@@ -52,6 +53,12 @@
 #endif
 #if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
 #include <coterie/adapt/retry_on.hpp>
+#endif
+#if defined(COTERIE_WITH_SIM_TEST)
+#include <coterie/sim/test.hpp>
+#endif
+#if defined(COTERIE_WITH_SIM_TEST)
+#include <coterie/adapt/sim_retry.hpp>
 #endif
 #if defined(COTERIE_WITH_CHECK)
 #include <coterie/check.hpp>
@@ -31445,7 +31452,7 @@ using coterie::operator<<;
 
 #endif
 
-#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || !defined(COTERIE_WITHOUT_ADAPT) || defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || defined(COTERIE_WITH_SIM_TEST) || !defined(COTERIE_WITHOUT_ADAPT) || defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
 
 // <coterie/core/detail/start_number.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -31462,7 +31469,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 #endif
 
-#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || !defined(COTERIE_WITHOUT_ADAPT)
+#if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || defined(COTERIE_WITH_SIM_TEST) || !defined(COTERIE_WITHOUT_ADAPT)
 
 // <coterie/adapt/detail/call_parts.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -31947,7 +31954,6906 @@ auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy
 
 #endif
 
-#if defined(COTERIE_WITH_CHECK)
+#if defined(COTERIE_WITH_SIM_TEST)
+#include <functional>
+#include <ostream>
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+#include <set>
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_TRACE)
+
+// <coterie/trace/node_id.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+using node_id = std::uint32_t;
+
+inline constexpr node_id no_node = ~node_id{0};
+
+}
+#include <deque>
+#include <iterator>
+
+// <coterie/trace/trace_hash.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+class trace_hash {
+public:
+
+    void add(std::initializer_list<std::uint64_t> numbers, std::string_view text = {}) noexcept {
+        sum_of_words record;
+        for (const std::uint64_t x : numbers) record.add(x);
+        record.add(text.size());
+        std::size_t i = 0;
+        for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
+        if (i < text.size()) record.add(last_word(text));
+        state_ = coterie::detail::mix64(state_ ^ record.sum);
+    }
+
+    [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
+
+    friend bool operator==(const trace_hash&, const trace_hash&) = default;
+
+private:
+
+    struct sum_of_words {
+        std::uint64_t sum = 0;
+        std::uint64_t place = 0;
+
+        void add(std::uint64_t x) noexcept {
+            place += 0x9E3779B97F4A7C15U;
+            sum += coterie::detail::mix64(x ^ place);
+        }
+    };
+
+    static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
+        std::array<std::byte, 8> bytes{};
+        std::memcpy(bytes.data(), text.data() + i, bytes.size());
+        return coterie::detail::load<std::uint64_t, std::endian::little>(bytes.data());
+    }
+
+    static std::uint64_t last_word(std::string_view text) noexcept {
+        if (text.size() >= 8) return word_at(text, text.size() - 8);
+        std::uint64_t word = 0;
+        for (const char c : text) word = word << 8 | static_cast<unsigned char>(c);
+        return word;
+    }
+
+    std::uint64_t state_ = 0;
+};
+
+}
+
+// <coterie/trace/trace.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+using message_number = std::uint64_t;
+
+enum class trace_kind : std::uint8_t {
+    start,
+    crash,
+    restart,
+    pause,
+    resume,
+    send,
+    receive,
+    lose,
+    note,
+    fault,
+};
+
+[[nodiscard]] constexpr const char* describe(trace_kind kind) noexcept {
+    switch (kind) {
+        case trace_kind::start: return "start";
+        case trace_kind::crash: return "crash";
+        case trace_kind::restart: return "restart";
+        case trace_kind::pause: return "pause";
+        case trace_kind::resume: return "resume";
+        case trace_kind::send: return "send";
+        case trace_kind::receive: return "receive";
+        case trace_kind::lose: return "lose";
+        case trace_kind::note: return "note";
+        case trace_kind::fault: return "fault";
+    }
+    return "unknown kind of event";
+}
+
+[[nodiscard]] constexpr bool is_of_message(trace_kind kind) noexcept {
+    return kind == trace_kind::send || kind == trace_kind::receive || kind == trace_kind::lose;
+}
+
+struct trace_event {
+    steady_time at;
+    trace_kind kind;
+    node_id node;
+    node_id peer;
+    message_number message;
+    std::string_view text;
+};
+
+struct blocked_link {
+    node_id from;
+    node_id to;
+
+    friend constexpr bool operator==(const blocked_link&, const blocked_link&) = default;
+};
+
+struct network_state {
+    steady_time at;
+
+    std::vector<std::uint32_t> group_of_node;
+
+    std::vector<blocked_link> blocked;
+
+    [[nodiscard]] std::uint32_t group(node_id n) const noexcept {
+        return n < group_of_node.size() ? group_of_node[n] : 0;
+    }
+
+    [[nodiscard]] bool is_whole() const noexcept {
+        return blocked.empty() && std::all_of(group_of_node.begin(), group_of_node.end(),
+                                              [this](auto g) { return g == group_of_node[0]; });
+    }
+};
+
+struct trace_options {
+
+    std::size_t keep = 10'000'000;
+
+    std::size_t max_text = 1024;
+
+    bool hashes_messages = false;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+class trace {
+public:
+
+    static constexpr node_id max_nodes = 1 << 16;
+
+    class const_iterator;
+    using value_type = trace_event;
+
+    trace() = default;
+    explicit trace(trace_options options);
+
+    [[nodiscard]] const trace_options& options() const noexcept { return options_; }
+
+    void name_node(node_id node, std::string_view name);
+
+    void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
+                std::string_view text) {
+        if (node != no_node || kind != trace_kind::fault) count_node(node);
+        if (is_of_message(kind)) count_node(peer);
+        const auto nodes = std::uint64_t{node} << 32 | peer;
+        hash_.add({static_cast<std::uint64_t>(kind), word(at), nodes, message}, text);
+        ++recorded_;
+        if (options_.keep == 0) return;
+        if (blocks_.empty() || blocks_.back().events.size() == block_size) open_block();
+        blocks_.back().push_back(at, kind, node, peer, message, cut(text));
+        if (size_ == options_.keep)
+            drop_first();
+        else
+            ++size_;
+    }
+
+    void separate(steady_time at, std::span<const std::uint32_t> group_of_node,
+                  std::span<const blocked_link> blocked = {});
+
+    [[nodiscard]] std::size_t size() const noexcept { return size_; }
+    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
+
+    [[nodiscard]] std::uint64_t dropped() const noexcept { return recorded_ - size_; }
+
+    [[nodiscard]] trace_event operator[](std::size_t i) const noexcept {
+        COTERIE_ASSERT(i < size_);
+        return blocks_[(first_ + i) / block_size][(first_ + i) % block_size];
+    }
+
+    [[nodiscard]] const_iterator begin() const noexcept;
+
+    [[nodiscard]] const_iterator end() const noexcept;
+
+    [[nodiscard]] node_id nodes() const noexcept { return nodes_; }
+
+    [[nodiscard]] std::string name(node_id node) const {
+        if (node < names_.size() && !names_[node].empty()) return names_[node];
+        std::string name = "n";
+        coterie::detail::append_decimal(name, node);
+        return name;
+    }
+
+    [[nodiscard]] const std::deque<network_state>& network() const noexcept { return network_; }
+
+    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_.value(); }
+
+    [[nodiscard]] std::size_t heap_bytes() const noexcept {
+        std::size_t bytes = spare_.heap_bytes();
+        for (const block& b : blocks_) bytes += sizeof(block) + b.heap_bytes();
+        return bytes;
+    }
+
+private:
+    static constexpr std::size_t block_size = 1024;
+
+    static constexpr std::uint64_t tag_name = 100;
+    static constexpr std::uint64_t tag_network = 101;
+
+    struct entry {
+        steady_time at;
+        message_number message;
+        node_id node;
+        node_id peer;
+        std::uint32_t text_end;
+        trace_kind kind;
+    };
+
+    struct block {
+        std::vector<entry> events;
+        std::string texts;
+
+        void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
+                       message_number message, std::string_view text) {
+            texts.append(text);
+            events.push_back(
+                {at, message, node, peer, static_cast<std::uint32_t>(texts.size()), kind});
+        }
+
+        trace_event operator[](std::size_t i) const noexcept {
+            const entry& e = events[i];
+            const std::size_t start = i == 0 ? 0 : events[i - 1].text_end;
+            return {e.at,   e.kind,    e.node,
+                    e.peer, e.message, std::string_view(texts).substr(start, e.text_end - start)};
+        }
+
+        [[nodiscard]] std::size_t heap_bytes() const noexcept {
+            return events.capacity() * sizeof(entry) + texts.capacity();
+        }
+    };
+
+    static std::uint64_t word(steady_time t) noexcept {
+        return static_cast<std::uint64_t>(t.time_since_epoch().count());
+    }
+
+    void count_node(node_id node) noexcept {
+        COTERIE_ASSERT(node < max_nodes);
+        nodes_ = std::max(nodes_, node + 1);
+    }
+
+    [[nodiscard]] std::string_view cut(std::string_view text) const noexcept {
+        const std::size_t limit = std::min<std::size_t>(options_.max_text, max_text_ever);
+        if (text.size() <= limit) return text;
+        std::size_t end = limit;
+        while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80) --end;
+        return text.substr(0, end);
+    }
+
+    void open_block();
+
+    void drop_first();
+
+    static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
+
+    trace_options options_;
+    std::deque<block> blocks_;
+    block spare_;
+    std::size_t first_ = 0;
+    std::size_t size_ = 0;
+    std::uint64_t recorded_ = 0;
+    std::vector<std::string> names_;
+    node_id nodes_ = 0;
+    std::deque<network_state> network_;
+    trace_hash hash_;
+};
+
+class trace::const_iterator {
+public:
+    using value_type = trace_event;
+    using difference_type = std::ptrdiff_t;
+    using reference = trace_event;
+    using pointer = void;
+    using iterator_category = std::input_iterator_tag;
+
+    const_iterator() = default;
+    const_iterator(const trace& of, std::size_t i) noexcept : trace_(&of), i_(i) {}
+
+    trace_event operator*() const noexcept { return (*trace_)[i_]; }
+    const_iterator& operator++() noexcept {
+        ++i_;
+        return *this;
+    }
+    const_iterator operator++(int) noexcept { return {*trace_, i_++}; }
+
+    friend bool operator==(const const_iterator&, const const_iterator&) = default;
+
+private:
+    const trace* trace_ = nullptr;
+    std::size_t i_ = 0;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
+
+COTERIE_DETAIL_DECL trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
+
+COTERIE_DETAIL_DECL void trace::separate(steady_time at,
+                                         std::span<const std::uint32_t> group_of_node,
+                                         std::span<const blocked_link> blocked) {
+    hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
+    for (const std::uint32_t group : group_of_node) hash_.add({group});
+    for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
+    network_.push_back(
+        {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
+    if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
+}
+
+COTERIE_DETAIL_DECL trace::trace(trace_options options) : options_(options) {}
+
+COTERIE_DETAIL_DECL void trace::name_node(node_id node, std::string_view name) {
+    count_node(node);
+    if (names_.size() <= node) names_.resize(node + std::size_t{1});
+    names_[node] = cut(name);
+    hash_.add({tag_name, node}, name);
+}
+
+COTERIE_DETAIL_DECL void trace::open_block() {
+    if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
+    blocks_.push_back(std::exchange(spare_, block{}));
+    blocks_.back().events.reserve(block_size);
+}
+
+COTERIE_DETAIL_DECL void trace::drop_first() {
+    if (++first_ < block_size) return;
+    first_ = 0;
+    spare_ = std::move(blocks_.front());
+    spare_.events.clear();
+    spare_.texts.clear();
+    blocks_.pop_front();
+}
+
+#endif
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/moved_names.hpp>
+namespace coterie_deprecated {
+using coterie::trace::trace;
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+using namespace ::coterie_deprecated;
+
+using coterie::callback;
+using trace::blocked_link;
+using trace::describe;
+using trace::is_of_message;
+using trace::message_number;
+using trace::network_state;
+using trace::no_node;
+using trace::node_id;
+using trace::trace_event;
+using trace::trace_hash;
+using trace::trace_kind;
+using trace::trace_options;
+
+}
+
+// <coterie/sim/duration_text.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
+
+[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
+    std::string_view text) noexcept;
+
+template <class Out>
+constexpr void append_duration(Out& out, std::chrono::nanoseconds d);
+
+namespace detail {
+
+struct duration_unit {
+    std::string_view name;
+    std::int64_t nanoseconds;
+};
+
+inline constexpr duration_unit duration_units[] = {
+    {"h", 3'600'000'000'000}, {"min", 60'000'000'000}, {"s", 1'000'000'000},
+    {"ms", 1'000'000},        {"us", 1'000},           {"ns", 1}};
+
+[[nodiscard]] constexpr std::size_t count_digits(std::string_view text) noexcept {
+    std::size_t n = 0;
+    while (n < text.size() && text[n] >= '0' && text[n] <= '9') ++n;
+    return n;
+}
+
+[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_number(
+    std::string_view text, std::size_t digits, std::uint64_t most) noexcept {
+    if (digits == 0)
+        return unexpected(parse_error{
+            text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character, 0});
+    if (digits > 1 && text[0] == '0') return unexpected(parse_error{parse_errc::not_canonical, 0});
+    std::uint64_t number = 0;
+    for (std::size_t i = 0; i < digits; ++i) {
+        const auto digit = static_cast<std::uint64_t>(text[i] - '0');
+        if (number > most / 10 || number * 10 > most - digit)
+            return unexpected(parse_error{parse_errc::out_of_range, i});
+        number = number * 10 + digit;
+    }
+    return number;
+}
+
+[[nodiscard]] constexpr std::size_t count_decimal(std::string_view text) noexcept {
+    const std::size_t digits = count_digits(text);
+    if (digits == 0 || !text.substr(digits).starts_with('.')) return digits;
+    const std::size_t decimals = count_digits(text.substr(digits + 1));
+    return decimals == 0 ? digits : digits + 1 + decimals;
+}
+
+[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_decimal(
+    std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
+    const std::size_t digits = count_digits(text);
+    const auto whole = read_number(text, digits, most / factor);
+    if (!whole.has_value()) return whole;
+    if (const std::size_t size = count_decimal(text); size != text.size())
+        return unexpected(parse_error{parse_errc::invalid_character, size});
+
+    std::uint64_t fraction = 0;
+    for (std::size_t i = text.size() - 1; i > digits; --i) {
+        fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
+        if (fraction % 10 != 0) return unexpected(parse_error{parse_errc::out_of_range, i});
+        fraction /= 10;
+    }
+    if (*whole * factor + fraction > most)
+        return unexpected(parse_error{parse_errc::out_of_range, digits});
+    return *whole * factor + fraction;
+}
+
+}
+
+constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
+    std::string_view text) noexcept {
+    const std::size_t sign = text.starts_with('-') ? 1 : 0;
+    const std::string_view magnitude = text.substr(sign);
+    const std::size_t digits = detail::count_decimal(magnitude);
+    for (const detail::duration_unit& unit : detail::duration_units) {
+        if (magnitude.substr(digits) != unit.name) continue;
+        const auto number = detail::read_decimal(
+            magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
+            static_cast<std::uint64_t>(max_text_duration.count()));
+        if (!number.has_value())
+            return unexpected(
+                parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
+                            number.error().position + sign});
+        const auto count = static_cast<std::int64_t>(*number);
+        return std::chrono::nanoseconds(sign != 0 ? -count : count);
+    }
+    return unexpected(
+        parse_error{text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character,
+                    digits == 0 ? sign : digits + sign});
+}
+
+template <class Out>
+constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
+    if (d.count() < 0) out.push_back('-');
+    const std::uint64_t magnitude = d.count() < 0 ? 0 - static_cast<std::uint64_t>(d.count())
+                                                  : static_cast<std::uint64_t>(d.count());
+    if (magnitude == 0) return void(out.append("0s"));
+    for (const detail::duration_unit& unit : detail::duration_units) {
+        const auto size = static_cast<std::uint64_t>(unit.nanoseconds);
+        if (magnitude % size != 0) continue;
+        coterie::detail::append_decimal(out, magnitude / size);
+        return void(out.append(unit.name));
+    }
+}
+
+}
+
+// <coterie/sim/latency.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+template <random_bit_generator G>
+[[nodiscard]] std::chrono::nanoseconds draw_exponential(G&& g, std::chrono::nanoseconds mean) {
+    COTERIE_ASSERT(mean.count() >= 0);
+    if (mean == no_limit) return mean;
+    const auto unit = static_cast<std::uint64_t>(mean.count());
+    for (std::int64_t whole = 0;; ++whole) {
+        const std::uint64_t first = coterie::detail::draw64(g);
+        std::uint64_t least = first;
+        bool odd = true;
+        for (std::uint64_t next = coterie::detail::draw64(g); next < least;
+             next = coterie::detail::draw64(g)) {
+            least = next;
+            odd = !odd;
+        }
+        if (!odd) continue;
+        const std::uint64_t part = coterie::detail::multiply(first, unit).high;
+        return coterie::detail::saturating_sum(
+            coterie::detail::saturating_product(mean, whole),
+            std::chrono::nanoseconds(static_cast<std::int64_t>(part)));
+    }
+}
+
+class latency {
+public:
+
+    constexpr latency() = default;
+
+    [[nodiscard]] static constexpr latency constant(std::chrono::nanoseconds d) {
+        return uniform(d, d);
+    }
+
+    [[nodiscard]] static constexpr latency uniform(std::chrono::nanoseconds low,
+                                                   std::chrono::nanoseconds high) {
+        COTERIE_ASSERT(low.count() >= 0 && low <= high);
+        latency l;
+        l.least_ = low;
+        l.spread_ = high - low;
+        return l;
+    }
+
+    [[nodiscard]] static constexpr latency exponential(std::chrono::nanoseconds least,
+                                                       std::chrono::nanoseconds mean_beyond) {
+        latency l = constant(least);
+        COTERIE_ASSERT(mean_beyond.count() >= 0);
+        l.mean_beyond_ = mean_beyond;
+        return l;
+    }
+
+    [[nodiscard]] constexpr latency with_tail(double chance, std::chrono::nanoseconds mean) const {
+        COTERIE_ASSERT(chance >= 0 && chance <= 1 && mean.count() >= 0);
+        latency l = *this;
+        l.tail_chance_ = chance;
+        l.tail_mean_ = mean;
+        return l;
+    }
+
+    [[nodiscard]] constexpr std::chrono::nanoseconds least() const noexcept { return least_; }
+
+    template <random_bit_generator G>
+    [[nodiscard]] std::chrono::nanoseconds draw(G&& g) const {
+        std::chrono::nanoseconds d = least_;
+        if (spread_.count() > 0)
+            d += std::chrono::nanoseconds(
+                uniform_between(g, std::int64_t{0}, static_cast<std::int64_t>(spread_.count())));
+        if (mean_beyond_.count() > 0)
+            d = coterie::detail::saturating_sum(d, draw_exponential(g, mean_beyond_));
+        if (tail_chance_ > 0 && bernoulli(g, tail_chance_))
+            d = coterie::detail::saturating_sum(d, draw_exponential(g, tail_mean_));
+        return d;
+    }
+
+    friend constexpr bool operator==(const latency&, const latency&) = default;
+
+private:
+    std::chrono::nanoseconds least_{0};
+    std::chrono::nanoseconds spread_{0};
+    std::chrono::nanoseconds mean_beyond_{0};
+    double tail_chance_ = 0;
+    std::chrono::nanoseconds tail_mean_{0};
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/links.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+using trace::node_id;
+
+struct link_profile {
+    latency delay =
+        latency::uniform(std::chrono::microseconds(200), std::chrono::microseconds(800));
+
+    double loss = 0;
+
+    double duplication = 0;
+
+    double corruption = 0;
+
+    std::uint64_t bytes_per_second = 0;
+
+    bool in_order = false;
+
+    friend constexpr bool operator==(const link_profile&, const link_profile&) = default;
+};
+
+class links {
+public:
+
+    enum class state : std::uint8_t {
+        open,
+        held,
+        cut
+    };
+
+    void set_profile(const link_profile& profile);
+
+    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile);
+
+    [[nodiscard]] const link_profile& profile(trace::node_id from,
+                                              trace::node_id to) const noexcept {
+        return profiles_[find(from, to).profile];
+    }
+
+    [[nodiscard]] state state_of(trace::node_id from, trace::node_id to) const noexcept {
+        return find(from, to).is;
+    }
+
+    void set_state(trace::node_id from, trace::node_id to, state s) { at(from, to).is = s; }
+
+    std::vector<std::uint32_t> partition(std::span<const std::vector<trace::node_id>> groups);
+    std::vector<std::uint32_t> partition(
+        std::initializer_list<std::vector<trace::node_id>> groups) {
+        return partition(std::span(groups.begin(), groups.size()));
+    }
+
+    void heal() noexcept {
+        for (link& l : table_) l.is = state::open;
+    }
+
+    void set_node_count(trace::node_id count);
+
+private:
+    struct link {
+        std::uint32_t profile = 0;
+        state is = state::open;
+    };
+
+    [[nodiscard]] link find(trace::node_id from, trace::node_id to) const noexcept {
+        return table_.empty() ? link{} : table_[std::size_t{from} * nodes_ + to];
+    }
+
+    link& at(trace::node_id from, trace::node_id to) {
+        COTERIE_ASSERT(from < nodes_ && to < nodes_);
+        if (table_.empty()) table_.resize(std::size_t{nodes_} * nodes_);
+        return table_[std::size_t{from} * nodes_ + to];
+    }
+
+    trace::node_id nodes_ = 0;
+
+    std::vector<link_profile> profiles_{link_profile{}};
+
+    std::vector<link> table_;
+};
+
+namespace detail {
+
+template <class T>
+void widen(std::vector<T>& table, trace::node_id nodes, trace::node_id wanted) {
+    std::vector<T> wider(std::size_t{wanted} * wanted);
+    for (trace::node_id from = 0; from < nodes; ++from)
+        for (trace::node_id to = 0; to < nodes; ++to)
+            wider[std::size_t{from} * wanted + to] = table[std::size_t{from} * nodes + to];
+    table = std::move(wider);
+}
+
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::vector<std::uint32_t> links::partition(
+    std::span<const std::vector<trace::node_id>> groups) {
+    std::vector<std::uint32_t> group_of(nodes_, static_cast<std::uint32_t>(groups.size()));
+    for (std::uint32_t g = 0; g < groups.size(); ++g)
+        for (const trace::node_id node : groups[g]) {
+            COTERIE_ASSERT(node < nodes_);
+            group_of[node] = g;
+        }
+    for (trace::node_id from = 0; from < nodes_; ++from)
+        for (trace::node_id to = 0; to < nodes_; ++to)
+            at(from, to).is = group_of[from] == group_of[to] ? state::open : state::cut;
+    return group_of;
+}
+
+COTERIE_DETAIL_DECL void links::set_node_count(trace::node_id count) {
+    COTERIE_ASSERT(count >= nodes_);
+    if (!table_.empty()) detail::widen(table_, nodes_, count);
+    nodes_ = count;
+}
+
+COTERIE_DETAIL_DECL void links::set_profile(const link_profile& profile) {
+    profiles_.assign(1, profile);
+    for (link& l : table_) l.profile = 0;
+}
+
+COTERIE_DETAIL_DECL void links::set_profile(trace::node_id from, trace::node_id to,
+                                            const link_profile& profile) {
+    link& l = at(from, to);
+    if (l.profile != 0) return void(profiles_[l.profile] = profile);
+    l.profile = static_cast<std::uint32_t>(profiles_.size());
+    profiles_.push_back(profile);
+}
+
+#endif
+
+}
+
+// <coterie/sim/link_change.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct probability {
+    std::uint32_t per_million = 0;
+
+    [[nodiscard]] constexpr double value() const noexcept { return per_million / 1e6; }
+
+    friend constexpr auto operator<=>(const probability&, const probability&) = default;
+};
+
+[[nodiscard]] constexpr probability percent(std::uint32_t p) noexcept { return {p * 10'000}; }
+
+struct delay_range {
+    std::chrono::nanoseconds low{};
+    std::chrono::nanoseconds high{};
+
+    friend constexpr bool operator==(const delay_range&, const delay_range&) = default;
+};
+
+struct link_change {
+    std::optional<probability> loss = std::nullopt;
+    std::optional<delay_range> delay = std::nullopt;
+    std::optional<probability> duplicate = std::nullopt;
+    std::optional<probability> corrupt = std::nullopt;
+    std::optional<std::uint64_t> bytes_per_second = std::nullopt;
+
+    [[nodiscard]] constexpr link_profile applied_to(link_profile p) const {
+        if (loss) p.loss = loss->value();
+        if (delay) p.delay = latency::uniform(delay->low, delay->high);
+        if (duplicate) p.duplication = duplicate->value();
+        if (corrupt) p.corruption = corrupt->value();
+        if (bytes_per_second) p.bytes_per_second = *bytes_per_second;
+        return p;
+    }
+
+    friend constexpr bool operator==(const link_change&, const link_change&) = default;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/node_clock.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct drift {
+    std::int64_t parts_per_billion = 0;
+
+    friend constexpr auto operator<=>(const drift&, const drift&) = default;
+};
+
+[[nodiscard]] constexpr drift ppm(std::int64_t parts) noexcept { return {parts * 1000}; }
+
+struct ntp_discipline {
+
+    std::chrono::nanoseconds interval = std::chrono::seconds(64);
+
+    std::chrono::nanoseconds precision = std::chrono::milliseconds(5);
+
+    std::chrono::nanoseconds step_above = std::chrono::milliseconds(128);
+
+    drift max_slew = ppm(500);
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(precision);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(step_above);
+        if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
+        if (precision.count() < 0) return "precision: expected 0 or more";
+        if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
+        return nullptr;
+    }
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr std::chrono::nanoseconds clamped_sum(std::chrono::nanoseconds a,
+                                                             std::chrono::nanoseconds b) noexcept {
+    constexpr std::chrono::nanoseconds most = std::chrono::nanoseconds::max();
+    if (b.count() >= 0) return a > most - b ? most : std::max(a + b, -most);
+    return a < -most - b ? -most : a + b;
+}
+
+}
+
+class node_clock {
+public:
+
+    constexpr node_clock(wall_time wall, steady_time steady) noexcept
+        : steady_(steady), wall_offset_(wall.time_since_epoch() - steady.time_since_epoch()) {}
+
+    [[nodiscard]] constexpr steady_time steady(steady_time now) const noexcept {
+        return steady_ + elapsed(now - since_);
+    }
+
+    [[nodiscard]] constexpr wall_time wall(steady_time now) const noexcept {
+        return wall_time(detail::clamped_sum(steady(now).time_since_epoch(), wall_offset_));
+    }
+
+    [[nodiscard]] constexpr steady_time true_time(steady_time local) const noexcept {
+        if (local <= steady_) return since_;
+        if (frozen_) return steady_time::max();
+        const std::int64_t wanted = (local - steady_).count();
+        const std::int64_t rate = billion + rate_.parts_per_billion;
+        if (wanted / rate > (steady_time::max() - since_).count() / billion - 1)
+            return steady_time::max();
+        std::int64_t d = wanted / rate * billion + wanted % rate * billion / rate;
+        while (elapsed(std::chrono::nanoseconds(d)).count() < wanted) ++d;
+        while (d > 0 && elapsed(std::chrono::nanoseconds(d - 1)).count() >= wanted) --d;
+        return since_ + std::chrono::nanoseconds(d);
+    }
+
+    constexpr void set_drift(steady_time now, drift error) {
+        hardware_ = error;
+        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
+    }
+
+    constexpr void freeze(steady_time now) {
+        rebase(now);
+        frozen_ = true;
+    }
+
+    constexpr void unfreeze(steady_time now) {
+        rebase(now);
+        frozen_ = false;
+    }
+
+    constexpr void step(std::chrono::nanoseconds by) noexcept {
+        wall_offset_ = detail::clamped_sum(wall_offset_, by);
+    }
+
+    constexpr void set_wall(steady_time now, wall_time to) noexcept {
+        wall_offset_ = detail::clamped_sum(to.time_since_epoch(), -steady(now).time_since_epoch());
+    }
+
+    constexpr void correct(steady_time now, std::chrono::nanoseconds error,
+                           const ntp_discipline& how) {
+        if (error > how.step_above || -error > how.step_above) {
+            step(-error);
+            slew_ = {};
+        } else {
+
+            constexpr std::int64_t most = std::chrono::nanoseconds::max().count() / 1000;
+            const std::int64_t wanted = std::clamp<std::int64_t>(-error.count(), -most, most) *
+                                        1000 / (how.interval.count() / 1'000'000);
+            slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
+                                how.max_slew.parts_per_billion)};
+        }
+        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
+    }
+
+    [[nodiscard]] constexpr bool frozen() const noexcept { return frozen_; }
+
+private:
+    static constexpr std::int64_t billion = 1'000'000'000;
+
+    constexpr void rebase(steady_time now) {
+        steady_ = steady(now);
+        since_ = now;
+    }
+
+    constexpr void set_rate(steady_time now, drift rate) {
+        COTERIE_ASSERT(rate.parts_per_billion > -billion / 2 &&
+                       rate.parts_per_billion < billion / 2);
+        rebase(now);
+        rate_ = rate;
+    }
+
+    [[nodiscard]] constexpr std::chrono::nanoseconds elapsed(
+        std::chrono::nanoseconds d) const noexcept {
+        if (frozen_) return std::chrono::nanoseconds(0);
+        const std::int64_t seconds = d.count() / billion;
+        const std::int64_t rest = d.count() % billion;
+        const std::int64_t error =
+            seconds * rate_.parts_per_billion + rest * rate_.parts_per_billion / billion;
+        return d + std::chrono::nanoseconds(error);
+    }
+
+    steady_time since_;
+    steady_time steady_;
+    std::chrono::nanoseconds wall_offset_;
+    drift hardware_;
+    drift slew_;
+    drift rate_;
+    bool frozen_ = false;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/fault_operand_text.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+[[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
+    if (!text.ends_with(end)) return false;
+    text.remove_suffix(end.size());
+    return true;
+}
+
+struct scaled_unit {
+    std::string_view name;
+    std::uint64_t factor;
+};
+
+inline constexpr scaled_unit rate_units[] = {
+    {"GB/s", 1'000'000'000}, {"MB/s", 1'000'000}, {"kB/s", 1'000}, {"B/s", 1}};
+inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
+
+inline constexpr scaled_unit calendar_units[] = {{"y", 31'536'000'000'000'000},
+                                                 {"d", 86'400'000'000'000}};
+
+inline constexpr std::chrono::nanoseconds max_clock_offset = std::chrono::hours(100 * 365 * 24);
+inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
+inline constexpr std::uint64_t max_drift = 400'000'000;
+
+[[nodiscard]] constexpr std::optional<std::uint64_t> read_scaled(std::string_view text,
+                                                                 std::span<const scaled_unit> units,
+                                                                 std::uint64_t most) noexcept {
+    for (const scaled_unit& unit : units) {
+        if (!strip_end(text, unit.name)) continue;
+        const auto number = read_decimal(text, unit.factor, most);
+        return number.has_value() ? std::optional(*number) : std::nullopt;
+    }
+    return {};
+}
+
+template <class Out>
+constexpr void append_scaled(Out& out, std::uint64_t number, std::span<const scaled_unit> units) {
+    for (const scaled_unit& unit : units) {
+        if (number % unit.factor != 0) continue;
+        coterie::detail::append_decimal(out, number / unit.factor);
+        return void(out.append(unit.name));
+    }
+}
+
+[[nodiscard]] constexpr std::optional<probability> read_probability(
+    std::string_view text) noexcept {
+    if (!strip_end(text, "%")) return {};
+    const auto millionths = read_decimal(text, 10'000, 1'000'000);
+    if (!millionths.has_value()) return {};
+    return probability{static_cast<std::uint32_t>(*millionths)};
+}
+
+template <class Out>
+constexpr void append_probability(Out& out, probability p) {
+    coterie::detail::append_decimal(out, p.per_million / 10'000);
+    std::uint32_t rest = p.per_million % 10'000;
+    if (rest != 0) out.push_back('.');
+    for (std::uint32_t unit = 1'000; rest != 0; unit /= 10) {
+        out.push_back(static_cast<char>('0' + rest / unit));
+        rest %= unit;
+    }
+    out.push_back('%');
+}
+
+[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_positive(
+    std::string_view text) noexcept {
+    const auto d = parse_duration(text);
+    return d.has_value() && d->count() > 0 ? std::optional(*d) : std::nullopt;
+}
+
+[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_offset(
+    std::string_view text) noexcept {
+    const bool is_behind = text.starts_with('-');
+    text.remove_prefix(is_behind ? 1 : 0);
+    constexpr auto most = static_cast<std::uint64_t>(max_clock_offset.count());
+    std::optional<std::uint64_t> size = read_scaled(text, calendar_units, most);
+    const std::size_t digits = count_decimal(text);
+    for (const duration_unit& unit : duration_units) {
+        if (text.substr(digits) != unit.name) continue;
+        const auto number = read_decimal(text.substr(0, digits),
+                                         static_cast<std::uint64_t>(unit.nanoseconds), most);
+        if (number.has_value()) size = *number;
+    }
+    if (!size) return {};
+    const std::chrono::nanoseconds ahead(static_cast<std::int64_t>(*size));
+    return is_behind ? -ahead : ahead;
+}
+
+template <class Out>
+constexpr void append_offset(Out& out, std::chrono::nanoseconds d) {
+
+    const bool is_long = d > max_text_duration || d < -max_text_duration;
+    if (!is_long || (d % std::chrono::hours(24)).count() != 0) return append_duration(out, d);
+    if (d.count() < 0) out.push_back('-');
+    append_scaled(out, static_cast<std::uint64_t>(d.count() < 0 ? -d.count() : d.count()),
+                  calendar_units);
+}
+
+[[nodiscard]] constexpr std::optional<delay_range> read_range(std::string_view text) noexcept {
+    const std::size_t dots = text.find("..");
+    const auto low = parse_duration(text.substr(0, dots));
+    if (!low.has_value() || low->count() < 0) return {};
+    if (dots == std::string_view::npos) return delay_range{*low, *low};
+    const auto high = parse_duration(text.substr(dots + 2));
+    if (!high.has_value() || *high < *low) return {};
+    return delay_range{*low, *high};
+}
+
+template <class Out>
+constexpr void append_range(Out& out, delay_range r) {
+    append_duration(out, r.low);
+    if (r.low == r.high) return;
+    out.append("..");
+    append_duration(out, r.high);
+}
+
+[[nodiscard]] constexpr std::optional<drift> read_drift(std::string_view text) noexcept {
+    const bool slow = text.starts_with('-');
+    text.remove_prefix(slow ? 1 : 0);
+    const auto magnitude = read_scaled(text, drift_units, max_drift);
+    if (!magnitude) return {};
+    const auto error = static_cast<std::int64_t>(*magnitude);
+    return drift{slow ? -error : error};
+}
+
+template <class Out>
+constexpr void append_drift(Out& out, drift d) {
+    if (d.parts_per_billion < 0) out.push_back('-');
+    const auto magnitude = static_cast<std::uint64_t>(d.parts_per_billion);
+    append_scaled(out, d.parts_per_billion < 0 ? 0 - magnitude : magnitude, drift_units);
+}
+
+template <class Out>
+constexpr void append_change(Out& out, const link_change& change) {
+    const auto add = [&](std::string_view key, const auto& value, auto append) {
+        if (!value) return;
+        out.push_back(' ');
+        out.append(key);
+        out.push_back(' ');
+        append(*value);
+    };
+    const auto share = [&](probability p) { append_probability(out, p); };
+    add("loss", change.loss, share);
+    add("delay", change.delay, [&](delay_range r) { append_range(out, r); });
+    add("duplicate", change.duplicate, share);
+    add("corrupt", change.corrupt, share);
+    add("bandwidth", change.bytes_per_second,
+        [&](std::uint64_t rate) { append_scaled(out, rate, rate_units); });
+}
+
+template <class Out>
+constexpr void append_groups(Out& out, const std::vector<std::vector<std::string>>& groups) {
+    for (const auto& group : groups) {
+        if (&group != groups.data()) out.append(" |");
+        for (const std::string& name : group) {
+            out.push_back(' ');
+            out.append(name);
+        }
+    }
+}
+
+}
+
+// <coterie/sim/fault_kind.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+enum class fault_kind : std::uint8_t {
+    partition,
+    heal,
+    cut,
+    hold,
+    release,
+    link,
+    link_well,
+    links,
+    links_well,
+    crash,
+    restart,
+    pause,
+    suspend,
+    resume,
+    step,
+    drift,
+    freeze,
+    thaw,
+    disk_full,
+    disk_slow,
+    disk_failing,
+    disk_corrupt,
+    disk_misdirect,
+    disk_wipe,
+    disk_well,
+    calm,
+    clock_offset,
+    clock_reset,
+};
+
+namespace detail {
+
+enum class operand : std::uint8_t {
+    none,
+    word,
+    node,
+    peer,
+    groups,
+    lasting,
+    step,
+    drift,
+    range,
+    share,
+    file,
+    changes,
+    offset,
+};
+
+struct syntax_part {
+    operand what = operand::none;
+    std::string_view word;
+
+    constexpr syntax_part() = default;
+
+    constexpr syntax_part(operand o) noexcept : what(o) {}
+    constexpr syntax_part(const char* text) noexcept : what(operand::word), word(text) {}
+
+};
+
+struct fault_syntax {
+    fault_kind kind;
+    std::string_view keyword;
+    syntax_part parts[4] = {};
+
+    [[nodiscard]] constexpr std::span<const syntax_part> operands() const noexcept {
+        std::size_t n = 0;
+        while (n < std::size(parts) && parts[n].what != operand::none) ++n;
+        return {parts, n};
+    }
+};
+
+inline constexpr fault_syntax fault_table[] = {
+    {fault_kind::partition, "partition", {operand::groups}},
+    {fault_kind::heal, "heal"},
+    {fault_kind::cut, "cut", {operand::node, "->", operand::peer}},
+    {fault_kind::hold, "hold", {operand::node, "->", operand::peer}},
+    {fault_kind::release, "release", {operand::node, "->", operand::peer}},
+    {fault_kind::link, "link", {operand::node, "->", operand::peer, operand::changes}},
+    {fault_kind::link_well, "link", {operand::node, "->", operand::peer, "well"}},
+    {fault_kind::links, "links", {operand::changes}},
+    {fault_kind::links_well, "links", {"well"}},
+    {fault_kind::crash, "crash", {operand::node}},
+    {fault_kind::restart, "restart", {operand::node}},
+    {fault_kind::pause, "pause", {operand::node, operand::lasting}},
+    {fault_kind::suspend, "suspend", {operand::node, operand::lasting}},
+    {fault_kind::resume, "resume", {operand::node}},
+    {fault_kind::step, "clock", {operand::node, "step", operand::step}},
+    {fault_kind::drift, "clock", {operand::node, "drift", operand::drift}},
+    {fault_kind::freeze, "clock", {operand::node, "freeze", operand::lasting}},
+    {fault_kind::thaw, "clock", {operand::node, "thaw"}},
+    {fault_kind::disk_full, "disk", {operand::node, "full"}},
+    {fault_kind::disk_slow, "disk", {operand::node, "slow", operand::range}},
+    {fault_kind::disk_failing, "disk", {operand::node, "failing", operand::share}},
+    {fault_kind::disk_corrupt, "disk", {operand::node, "corrupt", operand::file}},
+    {fault_kind::disk_misdirect, "disk", {operand::node, "misdirect", operand::file}},
+    {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
+    {fault_kind::disk_well, "disk", {operand::node, "well"}},
+    {fault_kind::calm, "calm"},
+    {fault_kind::clock_offset,
+     "clock",
+     {operand::node, "offset", operand::offset, operand::lasting}},
+    {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
+};
+
+[[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
+    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::clock_reset) + 1;
+    for (std::size_t kind = 0; kind < kinds; ++kind)
+        if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
+                return static_cast<std::size_t>(row.kind) == kind;
+            }) != 1)
+            return false;
+    return table.size() == kinds;
+}
+
+static_assert(is_complete(fault_table), "each kind of fault has exactly one row");
+
+[[nodiscard]] constexpr const fault_syntax& syntax_of(fault_kind kind) noexcept {
+    const auto* const row =
+        std::find_if(std::begin(fault_table), std::end(fault_table),
+                     [kind](const fault_syntax& candidate) { return candidate.kind == kind; });
+    COTERIE_ASSERT(row != std::end(fault_table));
+    return *row;
+}
+
+}
+
+}
+
+// <coterie/sim/fault.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct fault {
+
+    std::chrono::nanoseconds at{};
+    fault_kind kind = fault_kind::heal;
+    std::string node{};
+    std::string to{};
+    std::vector<std::vector<std::string>> groups{};
+
+    std::chrono::nanoseconds amount{};
+    sim::drift rate = {};
+    delay_range sync = {};
+    probability failing = {};
+    std::string file{};
+    link_change change = {};
+    std::chrono::nanoseconds offset{};
+
+    template <class Out>
+    constexpr void append_to(Out& out) const;
+
+    template <class Out>
+    constexpr void append_what(Out& out) const;
+
+    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const fault&, const fault&) = default;
+};
+
+struct fault_script {
+    std::vector<fault> faults;
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        for (const fault& f : faults) {
+            f.append_to(out);
+            out.push_back('\n');
+        }
+    }
+
+    friend bool operator==(const fault_script&, const fault_script&) = default;
+};
+
+template <class Use>
+constexpr void for_each_node(const fault& f, Use use) {
+    if (!f.node.empty()) use(std::string_view(f.node));
+    if (!f.to.empty()) use(std::string_view(f.to));
+    for (const auto& group : f.groups)
+        for (const std::string& name : group) use(std::string_view(name));
+}
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<std::size_t> find_unknown_node(
+    const fault_script& script, std::span<const std::string> nodes) {
+    for (std::size_t i = 0; i < script.faults.size(); ++i) {
+        bool known = true;
+        for_each_node(script.faults[i], [&](std::string_view name) {
+            known = known && std::find(nodes.begin(), nodes.end(), name) != nodes.end();
+        });
+        if (!known) return i;
+    }
+    return {};
+}
+
+template <class Out>
+constexpr void fault::append_to(Out& out) const {
+    std::string when = kind == fault_kind::calm ? "from " : "at ";
+    append_duration(when, at);
+    when.resize(std::max<std::size_t>(when.size() + 1, 10), ' ');
+    out.append(when);
+    append_what(out);
+}
+
+template <class Out>
+constexpr void fault::append_what(Out& out) const {
+    const auto after_blank = [&out]() -> Out& {
+        out.push_back(' ');
+        return out;
+    };
+    const detail::fault_syntax& syntax = detail::syntax_of(kind);
+    out.append(syntax.keyword);
+    for (const detail::syntax_part& part : syntax.operands()) {
+        switch (part.what) {
+            case detail::operand::none: break;
+            case detail::operand::word: after_blank().append(part.word); break;
+            case detail::operand::node: after_blank().append(node); break;
+            case detail::operand::peer: after_blank().append(to); break;
+            case detail::operand::groups: detail::append_groups(out, groups); break;
+            case detail::operand::lasting:
+                if (amount.count() != 0) {
+                    out.append(" for ");
+                    append_duration(out, amount);
+                }
+                break;
+            case detail::operand::step: detail::append_offset(after_blank(), amount); break;
+            case detail::operand::offset: detail::append_offset(after_blank(), offset); break;
+            case detail::operand::drift: detail::append_drift(after_blank(), rate); break;
+            case detail::operand::range: detail::append_range(after_blank(), sync); break;
+            case detail::operand::share: detail::append_probability(after_blank(), failing); break;
+            case detail::operand::file: after_blank().append(file); break;
+            case detail::operand::changes: detail::append_change(out, change); break;
+        }
+    }
+}
+
+}
+
+// <coterie/sim/script_error.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+enum class script_errc : std::uint8_t {
+
+    expected_at,
+
+    expected_time,
+
+    expected_fault,
+
+    expected_node,
+
+    unknown_node,
+
+    same_node,
+
+    whole_cluster,
+
+    expected_duration,
+
+    expected_step,
+
+    expected_range,
+
+    expected_drift,
+
+    expected_share,
+
+    expected_rate,
+
+    expected_change,
+
+    expected_file,
+
+    expected_end,
+
+    expected_number,
+
+    too_long,
+};
+
+[[nodiscard]] constexpr const char* describe(script_errc code) noexcept {
+    switch (code) {
+        case script_errc::expected_at: return "expected 'at' or 'from' and a time";
+        case script_errc::expected_time: return "expected a time such as 2s";
+        case script_errc::expected_fault: return "no such fault";
+        case script_errc::expected_node: return "expected the name of a node";
+        case script_errc::unknown_node: return "unknown node";
+        case script_errc::same_node: return "the same node twice";
+        case script_errc::whole_cluster:
+            return "all nodes in one group; expected | between groups, or fewer nodes";
+        case script_errc::expected_duration: return "expected a duration such as 200ms";
+        case script_errc::expected_step: return "expected a duration such as -2s";
+        case script_errc::expected_range: return "expected a range such as 50ms..200ms";
+        case script_errc::expected_drift: return "expected a drift such as 200ppm";
+        case script_errc::expected_share: return "expected a share such as 5%";
+        case script_errc::expected_rate: return "expected a rate such as 10kB/s";
+        case script_errc::expected_change:
+            return "expected loss, delay, duplicate, corrupt or bandwidth, each once";
+        case script_errc::expected_file: return "expected the name of a file";
+        case script_errc::expected_end: return "expected the end of the line";
+        case script_errc::expected_number: return "expected a number";
+        case script_errc::too_long: return "script too long";
+    }
+    return "unknown script error";
+}
+
+struct script_error {
+    script_errc code;
+    std::size_t line;
+    std::size_t column;
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        out.append("line ");
+        coterie::detail::append_decimal(out, line);
+        out.append(", column ");
+        coterie::detail::append_decimal(out, column);
+        out.append(": ");
+        out.append(describe(code));
+    }
+
+    friend constexpr bool operator==(const script_error&, const script_error&) = default;
+};
+
+}
+
+// <coterie/sim/parse_fault_script.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
+inline constexpr std::size_t max_script_faults = 10'000;
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
+    std::string_view text);
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
+    std::string_view text, std::span<const std::string> nodes);
+
+namespace detail {
+
+struct script_word {
+    std::string_view text;
+    std::size_t column;
+};
+
+[[nodiscard]] constexpr std::size_t blank_size(std::string_view text) noexcept {
+    if (text.starts_with(' ') || text.starts_with('\t')) return 1;
+    return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+}
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<script_word> words_of(std::string_view line) {
+    line = line.substr(0, line.find('#'));
+    std::vector<script_word> words;
+    for (std::size_t at = 0; at < line.size();) {
+        std::size_t end = at;
+        while (end < line.size() && blank_size(line.substr(end)) == 0) ++end;
+        if (end != at) words.push_back({line.substr(at, end - at), at + 1});
+        at = end + blank_size(line.substr(end));
+    }
+    return words;
+}
+
+[[nodiscard]] constexpr bool is_name(std::string_view text, std::string_view also) noexcept {
+    const auto is_letter = [](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+               c == '_';
+    };
+    return !text.empty() && is_letter(text.front()) &&
+           std::all_of(text.begin(), text.end(), [&](char c) {
+               return is_letter(c) || also.find(c) != std::string_view::npos;
+           });
+}
+
+class fault_reader {
+public:
+    constexpr fault_reader(std::span<const script_word> words,
+                           const std::vector<std::string>* nodes)
+        : words_(words), nodes_(nodes) {}
+
+    fault result;
+    script_errc code{};
+    std::size_t column = 0;
+
+    constexpr bool read(const fault_syntax& syntax) {
+        result.kind = syntax.kind;
+        if (!read_word(syntax.keyword)) return false;
+        for (const syntax_part& part : syntax.operands())
+            if (!read_part(part)) return false;
+        return at_ == words_.size() || fail(script_errc::expected_end);
+    }
+
+private:
+    constexpr bool fail(script_errc why) { return fail(why, at_); }
+    constexpr bool fail(script_errc why, std::size_t word) {
+        code = why;
+        column = word < words_.size() ? words_[word].column
+                                      : words_.back().column + words_.back().text.size();
+        return false;
+    }
+
+    [[nodiscard]] constexpr std::string_view next() const {
+        return at_ < words_.size() ? words_[at_].text : std::string_view{};
+    }
+
+    template <class T>
+    constexpr bool take(const std::optional<T>& value, T& out, script_errc why) {
+        if (!value) return fail(why);
+        out = *value;
+        ++at_;
+        return true;
+    }
+
+    constexpr bool read_part(const syntax_part& part) {
+        switch (part.what) {
+            case operand::none: break;
+            case operand::word: return read_word(part.word);
+            case operand::node: return read_node(result.node);
+            case operand::peer:
+                if (next() == result.node) return fail(script_errc::same_node);
+                return read_node(result.to);
+            case operand::groups: return read_groups();
+            case operand::lasting: return read_for();
+            case operand::step:
+                return take(read_offset(next()), result.amount, script_errc::expected_step);
+            case operand::offset:
+                return take(read_offset(next()), result.offset, script_errc::expected_step);
+            case operand::drift:
+                return take(read_drift(next()), result.rate, script_errc::expected_drift);
+            case operand::range:
+                return take(read_range(next()), result.sync, script_errc::expected_range);
+            case operand::share:
+                return take(read_probability(next()), result.failing, script_errc::expected_share);
+            case operand::file: return read_file();
+            case operand::changes: return read_changes();
+        }
+        return true;
+    }
+
+    constexpr bool read_word(std::string_view word) {
+        if (next() != word) return fail(script_errc::expected_fault);
+        ++at_;
+        return true;
+    }
+
+    constexpr bool read_node(std::string& out) {
+        if (!is_name(next(), "-.")) return fail(script_errc::expected_node);
+        if (nodes_ != nullptr && !std::binary_search(nodes_->begin(), nodes_->end(), next()))
+            return fail(script_errc::unknown_node);
+        out = next();
+        ++at_;
+        return true;
+    }
+
+    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t repeated_name() const {
+        std::vector<std::size_t> order;
+        for (std::size_t i = at_; i < words_.size(); ++i)
+            if (words_[i].text != "|") order.push_back(i);
+        std::sort(order.begin(), order.end(), [&](std::size_t a, std::size_t b) {
+            return std::pair(words_[a].text, a) < std::pair(words_[b].text, b);
+        });
+        std::size_t first = words_.size();
+        for (std::size_t i = 1; i < order.size(); ++i)
+            if (words_[order[i - 1]].text == words_[order[i]].text)
+                first = std::min(first, order[i]);
+        return first;
+    }
+
+    COTERIE_DETAIL_CONSTEXPR bool read_groups() {
+        const std::size_t repeated = repeated_name(), first = at_;
+        for (;;) {
+            result.groups.emplace_back();
+            do {
+                if (at_ == repeated && at_ < words_.size()) return fail(script_errc::same_node);
+                std::string name;
+                if (!read_node(name)) return false;
+                result.groups.back().push_back(std::move(name));
+            } while (at_ < words_.size() && next() != "|");
+            if (at_ == words_.size()) break;
+            ++at_;
+        }
+
+        const bool cuts = nodes_ == nullptr || result.groups.size() > 1 ||
+                          result.groups.front().size() < nodes_->size();
+        return cuts || fail(script_errc::whole_cluster, first);
+    }
+
+    constexpr bool read_for() {
+        if (at_ == words_.size()) return true;
+        if (next() != "for") return fail(script_errc::expected_end);
+        ++at_;
+        return take(read_positive(next()), result.amount, script_errc::expected_duration);
+    }
+
+    constexpr bool read_file() {
+        if (!is_name(next(), "-./")) return fail(script_errc::expected_file);
+        result.file = next();
+        ++at_;
+        return true;
+    }
+
+    constexpr bool read_changes() {
+        do {
+            if (!read_change()) return false;
+        } while (at_ < words_.size());
+        return true;
+    }
+
+    constexpr bool read_change() {
+        link_change& c = result.change;
+        const std::string_view key = next();
+        const auto read_share = [&](std::optional<probability>& out) {
+            if (out) return fail(script_errc::expected_change);
+            ++at_;
+            return take(read_probability(next()), out.emplace(), script_errc::expected_share);
+        };
+        if (key == "loss") return read_share(c.loss);
+        if (key == "duplicate") return read_share(c.duplicate);
+        if (key == "corrupt") return read_share(c.corrupt);
+        if (key == "delay" && !c.delay) {
+            ++at_;
+            return take(read_range(next()), c.delay.emplace(), script_errc::expected_range);
+        }
+        if (key == "bandwidth" && !c.bytes_per_second) {
+            ++at_;
+            const auto rate = read_scaled(next(), rate_units, max_rate);
+            if (rate == std::uint64_t{0}) return fail(script_errc::expected_rate);
+            return take(rate, c.bytes_per_second.emplace(), script_errc::expected_rate);
+        }
+        return fail(script_errc::expected_change);
+    }
+
+    std::span<const script_word> words_;
+    const std::vector<std::string>* nodes_;
+    std::size_t at_ = 0;
+};
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault, script_error> read_fault(
+    std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
+    if (words[0].text != "at" && words[0].text != "from")
+        return unexpected(script_error{script_errc::expected_at, line, words[0].column});
+    const std::size_t end = words.back().column + words.back().text.size();
+    const auto at =
+        words.size() > 1 ? parse_duration(words[1].text) : parse_duration(std::string_view{});
+    if (!at.has_value() || at->count() < 0)
+        return unexpected(script_error{script_errc::expected_time, line,
+                                       words.size() > 1 ? words[1].column : end});
+    if (words.size() == 2) return unexpected(script_error{script_errc::expected_fault, line, end});
+    script_error furthest{script_errc::expected_fault, line, 0};
+    for (const fault_syntax& syntax : fault_table) {
+        fault_reader reader(words.subspan(2), nodes);
+        if (reader.read(syntax)) {
+            reader.result.at = *at;
+            return std::move(reader.result);
+        }
+        if (reader.column > furthest.column) furthest = {reader.code, line, reader.column};
+    }
+    return unexpected(furthest);
+}
+
+template <class Use>
+constexpr std::optional<script_error> for_each_line(std::string_view text, Use use) {
+    if (text.size() > max_script_text) return script_error{script_errc::too_long, 1, 1};
+    for (std::size_t line = 1;; ++line) {
+        const std::size_t end = text.find_first_of("\r\n");
+        const std::vector<script_word> words = words_of(text.substr(0, end));
+        if (!words.empty())
+            if (const std::optional<script_error> error = use(words, line)) return error;
+        if (end == std::string_view::npos) return {};
+        text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
+    }
+}
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<script_error> add_fault(
+    fault_script& script, std::span<const script_word> words, std::size_t line,
+    const std::vector<std::string>* nodes) {
+    if (script.faults.size() == max_script_faults)
+        return script_error{script_errc::too_long, line, words[0].column};
+    auto read = read_fault(words, line, nodes);
+    if (!read.has_value()) return read.error();
+    script.faults.push_back(*std::move(read));
+    return {};
+}
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> read_fault_script(
+    std::string_view text, const std::vector<std::string>* nodes) {
+    fault_script script;
+    const auto error =
+        for_each_line(text, [&](std::span<const script_word> words, std::size_t line) {
+            return add_fault(script, words, line, nodes);
+        });
+    if (error) return unexpected(*error);
+    return script;
+}
+
+}
+
+COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
+    std::string_view text) {
+    return detail::read_fault_script(text, nullptr);
+}
+
+COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
+    std::string_view text, std::span<const std::string> nodes) {
+    std::vector<std::string> names(nodes.begin(), nodes.end());
+    std::sort(names.begin(), names.end());
+    return detail::read_fault_script(text, &names);
+}
+
+}
+
+// <coterie/sim/scenario_setup.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct scenario_setup {
+    std::uint64_t seed = 0;
+
+    trace::node_id nodes = 0;
+
+    std::uint64_t operations = 0;
+    fault_script faults{};
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        append_line(out, "seed ", seed);
+        append_line(out, "nodes ", nodes);
+        append_line(out, "operations ", operations);
+        faults.append_to(out);
+    }
+
+    friend bool operator==(const scenario_setup&, const scenario_setup&) = default;
+
+private:
+    template <class Out>
+    static constexpr void append_line(Out& out, std::string_view key, std::uint64_t value) {
+        out.append(key);
+        coterie::detail::append_decimal(out, value);
+        out.push_back('\n');
+    }
+};
+
+[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
+    std::string_view text);
+
+struct scenario_result {
+    bool passed = true;
+
+    std::string failure{};
+
+    std::uint64_t hash = 0;
+
+    std::uint64_t events = 0;
+
+    std::optional<steady_time> failed_at = std::nullopt;
+
+    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const scenario_result&,
+                                                    const scenario_result&) = default;
+};
+
+[[nodiscard]] constexpr bool same_failure(const scenario_result& a, const scenario_result& b) {
+    const auto way = [](std::string_view text) { return text.substr(0, text.find(':')); };
+    return !a.passed && !b.passed && way(a.failure) == way(b.failure);
+}
+
+template <class S>
+concept scenario =
+    requires(const S& s, std::uint64_t seed, const scenario_setup& setup, trace::trace* recorder) {
+        { s.setup(seed) } -> std::same_as<scenario_setup>;
+        { s.run(setup, recorder) } -> std::same_as<scenario_result>;
+    };
+
+[[nodiscard]] inline std::vector<std::string> node_names(trace::node_id count) {
+    std::vector<std::string> names(count, "n");
+    for (trace::node_id i = 0; i < count; ++i)
+        coterie::detail::append_decimal(names[i], std::uint64_t{i} + 1);
+    return names;
+}
+
+namespace detail {
+
+inline constexpr std::uint64_t max_setup_nodes = 10'000;
+
+class setup_reader {
+public:
+    explicit constexpr setup_reader(scenario_setup& setup) : setup_(setup) {}
+
+    [[nodiscard]] constexpr bool takes(std::string_view key) const {
+        return key == "seed" || key == "nodes" || key == "operations";
+    }
+
+    constexpr std::optional<script_error> read(std::span<const script_word> words,
+                                               std::size_t line) {
+        const std::string_view key = words[0].text;
+        bool& is_known = known_[key == "seed" ? 0 : key == "nodes" ? 1 : 2];
+        const std::uint64_t most = key == "nodes" ? max_setup_nodes : ~std::uint64_t{0};
+        if (is_known || !setup_.faults.faults.empty())
+            return script_error{script_errc::expected_at, line, words[0].column};
+        is_known = true;
+        if (words.size() < 2)
+            return script_error{script_errc::expected_number, line, words[0].column + key.size()};
+        const std::size_t digits = count_digits(words[1].text);
+        const auto number = read_number(words[1].text, digits, most);
+        if (!number.has_value() || digits != words[1].text.size())
+            return script_error{script_errc::expected_number, line, words[1].column};
+        if (words.size() > 2) return script_error{script_errc::expected_end, line, words[2].column};
+        if (key == "seed")
+            setup_.seed = *number;
+        else if (key == "nodes")
+            setup_.nodes = static_cast<trace::node_id>(*number);
+        else
+            setup_.operations = *number;
+        return {};
+    }
+
+private:
+    scenario_setup& setup_;
+    bool known_[3] = {};
+};
+
+}
+
+COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
+    std::string_view text) {
+    scenario_setup setup;
+    detail::setup_reader numbers(setup);
+    const auto error = detail::for_each_line(
+        text, [&](std::span<const detail::script_word> words, std::size_t line) {
+            if (numbers.takes(words[0].text)) return numbers.read(words, line);
+            return detail::add_fault(setup.faults, words, line, nullptr);
+        });
+    if (error) return unexpected(*error);
+    return setup;
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_TRACE)
+#include <cmath>
+
+// <coterie/trace/detail/label_space.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+struct point {
+    double x = 0;
+    double y = 0;
+};
+
+struct box {
+    double left, top, right, bottom;
+
+    static constexpr box around(point p, double half_width, double half_height) noexcept {
+        return {p.x - half_width, p.y - half_height, p.x + half_width, p.y + half_height};
+    }
+
+    [[nodiscard]] constexpr bool meets(const box& b) const noexcept {
+        return left < b.right && b.left < right && top < b.bottom && b.top < bottom;
+    }
+};
+
+struct segment {
+    point from, to;
+
+    [[nodiscard]] constexpr bool meets(const box& b) const noexcept {
+        double enters = 0, leaves = 1;
+        return cut(from.x, to.x - from.x, b.left, b.right, enters, leaves) &&
+               cut(from.y, to.y - from.y, b.top, b.bottom, enters, leaves);
+    }
+
+private:
+    static constexpr bool cut(double start, double delta, double low, double high, double& enters,
+                              double& leaves) noexcept {
+        if (delta == 0) return start > low && start < high;
+        const double a = (low - start) / delta, b = (high - start) / delta;
+        enters = std::max(enters, std::min(a, b));
+        leaves = std::min(leaves, std::max(a, b));
+        return enters < leaves;
+    }
+};
+
+class label_space {
+public:
+    explicit label_space(box bounds) : bounds_(bounds) {}
+
+    void add(const box& b) {
+        for (std::size_t s = strip(b.left); s <= strip(b.right); ++s) at(s).boxes.push_back(b);
+    }
+
+    void add(const segment& line) {
+        const auto [left, right] = std::minmax(line.from.x, line.to.x);
+        for (std::size_t s = strip(left); s <= strip(right); ++s) at(s).lines.push_back(line);
+    }
+
+    std::optional<box> take_best(std::span<const box> places, std::size_t most_lines) {
+        std::optional<box> best;
+        std::size_t fewest = most_lines + 1;
+        for (const box& b : places) {
+            if (!is_free(b)) continue;
+            const std::size_t lines = lines_behind(b);
+            if (lines >= fewest) continue;
+            fewest = lines;
+            best = b;
+        }
+        if (best.has_value()) add(*best);
+        return best;
+    }
+
+private:
+    static constexpr double strip_width = 256;
+
+    struct things {
+        std::vector<box> boxes;
+        std::vector<segment> lines;
+    };
+
+    static std::size_t strip(double x) noexcept {
+        return x <= 0 ? 0 : static_cast<std::size_t>(x / strip_width);
+    }
+
+    things& at(std::size_t s) {
+        if (strips_.size() <= s) strips_.resize(s + 1);
+        return strips_[s];
+    }
+
+    [[nodiscard]] bool is_free(const box& b) {
+        if (b.left < bounds_.left || b.right > bounds_.right || b.top < bounds_.top ||
+            b.bottom > bounds_.bottom)
+            return false;
+        for (std::size_t s = strip(b.left); s <= strip(b.right); ++s) {
+            const auto& boxes = at(s).boxes;
+            if (std::any_of(boxes.begin(), boxes.end(), [&b](const box& x) { return x.meets(b); }))
+                return false;
+        }
+        return true;
+    }
+
+    [[nodiscard]] std::size_t lines_behind(const box& b) {
+        const auto& lines = at(strip((b.left + b.right) / 2)).lines;
+        return static_cast<std::size_t>(std::count_if(
+            lines.begin(), lines.end(), [&b](const segment& l) { return l.meets(b); }));
+    }
+
+    box bounds_;
+    std::vector<things> strips_;
+};
+
+}
+
+// <coterie/trace/detail/svg_writer.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+struct svg_text {
+    std::string_view text;
+};
+
+class svg_writer {
+public:
+    explicit svg_writer(std::string& out) noexcept : out_(out) {}
+
+    template <class... Parts>
+    void operator()(const Parts&... parts) {
+        (put(parts), ...);
+    }
+
+private:
+    void put(std::string_view markup) { out_.append(markup); }
+    void put(svg_text words) { append_xml(out_, words.text); }
+    void put(std::uint64_t number) { coterie::detail::append_decimal(out_, number); }
+
+    void put(double x) {
+        const auto tenths = static_cast<std::uint64_t>(std::lround(std::abs(x) * 10));
+        if (x < 0 && tenths > 0) out_.push_back('-');
+        coterie::detail::append_decimal(out_, tenths / 10);
+        if (tenths % 10 == 0) return;
+        out_.push_back('.');
+        out_.push_back(static_cast<char>('0' + tenths % 10));
+    }
+
+    std::string& out_;
+};
+
+}
+
+// <coterie/trace/detail/time_text.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+constexpr void append_in_units(std::string& out, std::chrono::nanoseconds t, std::uint64_t unit,
+                               unsigned places) {
+    const auto count = static_cast<std::uint64_t>(t.count());
+    if (t.count() < 0) out.push_back('-');
+    const std::uint64_t size = t.count() < 0 ? -count : count;
+    coterie::detail::append_decimal(out, size / unit);
+    if (places > 0) out.push_back('.');
+    for (; places > 0; --places) {
+        unit /= 10;
+        out.push_back(static_cast<char>('0' + size / unit % 10));
+    }
+}
+
+constexpr void append_seconds(std::string& out, std::chrono::nanoseconds t, unsigned places) {
+    append_in_units(out, t, 1'000'000'000, places);
+}
+
+}
+
+// <coterie/trace/detail/time_axis.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+inline void append_time(std::string& out, std::chrono::nanoseconds t, std::chrono::nanoseconds like,
+                        std::int64_t step) {
+    struct unit {
+        std::int64_t size;
+        const char* name;
+    };
+    constexpr unit units[] = {
+        {1'000'000'000, " s"}, {1'000'000, " ms"}, {1000, " \xC2\xB5s"}, {1, " ns"}};
+    const unit* u = units;
+    while (u->size > 1 && like.count() < u->size && like.count() > -u->size) ++u;
+    unsigned places = 0;
+    for (std::int64_t least = u->size; least > 1 && step % least != 0; least /= 10) ++places;
+    append_in_units(out, t, static_cast<std::uint64_t>(u->size), places);
+    out.append(u->name);
+}
+
+struct axis_tick {
+    double x;
+    std::string label;
+};
+
+struct axis_skip {
+    double from;
+    double until;
+    std::chrono::nanoseconds length;
+};
+
+struct axis_width {
+    double least = 640;
+    double most = 4000;
+};
+
+class time_axis {
+public:
+
+    time_axis(std::vector<steady_time> times, std::chrono::nanoseconds usual, axis_width width)
+        : times_(std::move(times)) {
+        std::sort(times_.begin(), times_.end());
+        times_.erase(std::unique(times_.begin(), times_.end()), times_.end());
+        const auto gaps = static_cast<double>(times_.size() - 1);
+        longest_gap_ = std::max(shortest_skip, gaps > 0 ? width.least / gaps : 0);
+        scale_ = usual_length / std::max(1.0, static_cast<double>(usual.count()));
+        fit(width);
+        place();
+    }
+
+    [[nodiscard]] double x(steady_time t) const noexcept {
+        const auto after = std::upper_bound(times_.begin(), times_.end(), t);
+        if (after == times_.begin()) return 0;
+        const auto i = static_cast<std::size_t>(after - times_.begin()) - 1;
+        if (after == times_.end()) return xs_[i];
+        return xs_[i] + (xs_[i + 1] - xs_[i]) * (between(times_[i], t) / gap(i));
+    }
+
+    [[nodiscard]] double width() const noexcept { return xs_.back(); }
+
+    [[nodiscard]] double length(std::chrono::nanoseconds d) const noexcept {
+        return static_cast<double>(d.count()) * scale_;
+    }
+
+    [[nodiscard]] std::vector<axis_skip> skips() const {
+        std::vector<axis_skip> skips;
+        for (std::size_t i = 0; i + 1 < times_.size(); ++i) {
+            if (is_skip(i)) skips.push_back({xs_[i], xs_[i + 1], times_[i + 1] - times_[i]});
+        }
+        return skips;
+    }
+
+    [[nodiscard]] std::vector<axis_tick> ticks() const {
+        std::vector<axis_tick> ticks;
+        const std::int64_t step = round_step(tick_distance / scale_);
+        for (std::size_t start = 0; start < times_.size();) {
+            std::size_t end = start;
+            while (end + 1 < times_.size() && !is_skip(end)) ++end;
+            tick_stretch(ticks, times_[start], times_[end], step);
+            start = end + 1;
+        }
+        return ticks;
+    }
+
+private:
+    static constexpr double shortest_skip = 110;
+    static constexpr double usual_length = 56;
+    static constexpr double tick_distance = 90;
+    static constexpr double column = 6.6;
+
+    static double between(steady_time a, steady_time b) noexcept {
+        return static_cast<double>(b.time_since_epoch().count()) -
+               static_cast<double>(a.time_since_epoch().count());
+    }
+
+    [[nodiscard]] double gap(std::size_t i) const noexcept {
+        return between(times_[i], times_[i + 1]);
+    }
+    [[nodiscard]] bool is_skip(std::size_t i) const noexcept {
+        return gap(i) * scale_ > longest_gap_;
+    }
+
+    [[nodiscard]] double width_at(double scale) const noexcept {
+        double sum = 0;
+        for (std::size_t i = 0; i + 1 < times_.size(); ++i)
+            sum += std::min(longest_gap_, gap(i) * scale);
+        return sum;
+    }
+
+    void fit(axis_width bounds) noexcept {
+        const double usual = width_at(scale_);
+        const double target = std::clamp(usual, bounds.least, bounds.most);
+        if (usual == target || times_.size() == 1) return;
+        double low = scale_, high = scale_;
+        for (int i = 0; i < 64 && width_at(low) > target; ++i) low /= 2;
+        for (int i = 0; i < 64 && width_at(high) < target; ++i) high *= 2;
+        for (int i = 0; i < 40; ++i) {
+            scale_ = (low + high) / 2;
+            (width_at(scale_) < target ? low : high) = scale_;
+        }
+    }
+
+    void place() {
+        xs_.assign(times_.size(), 0);
+        for (std::size_t i = 0; i + 1 < times_.size(); ++i)
+            xs_[i + 1] = xs_[i] + std::min(longest_gap_, gap(i) * scale_);
+    }
+
+    static std::int64_t round_step(double least) noexcept {
+        constexpr std::int64_t longest = 1'000'000'000'000'000'000;
+        std::int64_t step = 1;
+        while (static_cast<double>(step) < least && step < longest) step = coarser(step);
+        return step;
+    }
+
+    static int first_digit(std::int64_t step) noexcept {
+        while (step >= 10) step /= 10;
+        return static_cast<int>(step);
+    }
+    static std::int64_t coarser(std::int64_t step) noexcept {
+        return first_digit(step) == 2 ? step / 2 * 5 : step * 2;
+    }
+    static std::int64_t finer(std::int64_t step) noexcept {
+        return first_digit(step) == 5 ? step / 5 * 2 : step / 2;
+    }
+
+    static std::int64_t first_multiple(steady_time t, std::int64_t step) noexcept {
+        const std::int64_t count = t.time_since_epoch().count();
+        const std::int64_t rest = count % step;
+        if (rest <= 0) return count - rest;
+        const std::int64_t up = step - rest;
+        return count > steady_time::max().time_since_epoch().count() - up ? count : count + up;
+    }
+
+    void tick_stretch(std::vector<axis_tick>& ticks, steady_time from, steady_time until,
+                      std::int64_t step) const {
+        const std::int64_t last = until.time_since_epoch().count();
+        while (step > 1 && first_multiple(from, step) > last) step = finer(step);
+        for (std::int64_t t = first_multiple(from, step); t <= last;) {
+            add_tick(ticks, std::chrono::nanoseconds(t), step);
+            const auto left = static_cast<std::uint64_t>(last) - static_cast<std::uint64_t>(t);
+            if (left < static_cast<std::uint64_t>(step)) break;
+            t += step;
+        }
+    }
+
+    void add_tick(std::vector<axis_tick>& ticks, std::chrono::nanoseconds t,
+                  std::int64_t step) const {
+        axis_tick tick{x(steady_time(t)), {}};
+        append_time(tick.label, t, times_.back().time_since_epoch(), step);
+        const auto columns_of = [](const axis_tick& a) {
+            return static_cast<double>(columns(std::string_view(a.label)));
+        };
+        if (!ticks.empty()) {
+            const double half = (columns_of(ticks.back()) + columns_of(tick)) / 2 + 1;
+            if (tick.x - ticks.back().x < half * column) return;
+        }
+        ticks.push_back(std::move(tick));
+    }
+
+    std::vector<steady_time> times_;
+    std::vector<double> xs_;
+    double longest_gap_ = 0;
+    double scale_ = 0;
+};
+
+}
+
+// <coterie/trace/trace_clocks.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+class trace_sends {
+public:
+
+    static constexpr std::size_t none = ~std::size_t{0};
+
+    explicit trace_sends(const trace& t) {
+        for (std::size_t i = 0; i < t.size(); ++i) {
+            if (t[i].kind == trace_kind::send) sends_.emplace_back(t[i].message, i);
+        }
+        std::sort(sends_.begin(), sends_.end());
+    }
+
+    [[nodiscard]] std::size_t find(message_number message) const noexcept {
+        const auto at =
+            std::lower_bound(sends_.begin(), sends_.end(), std::pair(message, std::size_t{0}));
+        return at == sends_.end() || at->first != message ? none : at->second;
+    }
+
+private:
+    std::vector<std::pair<message_number, std::size_t>> sends_;
+};
+
+class trace_clocks {
+public:
+    explicit trace_clocks(const trace& t);
+
+    [[nodiscard]] std::uint32_t counter(std::size_t event, node_id n) const noexcept {
+        const place& p = places_[event];
+        return n == p.node ? p.count : rows_[p.row * nodes_ + n];
+    }
+
+    [[nodiscard]] bool is_local(std::size_t event) const noexcept {
+        return places_[event].is_local;
+    }
+
+    [[nodiscard]] bool happened_before(std::size_t a, std::size_t b) const noexcept {
+        const place& p = places_[a];
+        return a != b && p.is_local && counter(b, p.node) >= p.count;
+    }
+
+    [[nodiscard]] std::partial_ordering compare(std::size_t a, std::size_t b) const noexcept {
+        if (a == b) return std::partial_ordering::equivalent;
+        if (happened_before(a, b)) return std::partial_ordering::less;
+        if (happened_before(b, a)) return std::partial_ordering::greater;
+        return std::partial_ordering::unordered;
+    }
+
+private:
+
+    struct place {
+        node_id node = no_node;
+        std::uint32_t count = 0;
+        std::uint32_t row = 0;
+        bool is_local = false;
+    };
+
+    [[nodiscard]] std::uint32_t merged_row(const place& own, std::size_t with);
+
+    std::size_t nodes_;
+    std::vector<place> places_;
+    std::vector<std::uint32_t> rows_;
+};
+
+inline trace_clocks::trace_clocks(const trace& t) : nodes_(t.nodes()), rows_(nodes_) {
+    const trace_sends sends(t);
+    std::vector<place> now(nodes_);
+    for (node_id n = 0; n < nodes_; ++n) now[n] = {.node = n, .is_local = true};
+    places_.reserve(t.size());
+    for (std::size_t i = 0; i < t.size(); ++i) {
+        const trace_event e = t[i];
+        const std::size_t send =
+            is_of_message(e.kind) && e.kind != trace_kind::send ? sends.find(e.message) : i;
+        const bool follows = send < i;
+        if (e.node == no_node || e.kind == trace_kind::lose) {
+            places_.push_back(follows ? places_[send] : place{});
+            places_.back().is_local = false;
+            continue;
+        }
+        place& p = now[e.node];
+        ++p.count;
+        if (follows) p.row = merged_row(p, send);
+        places_.push_back(p);
+    }
+}
+
+inline std::uint32_t trace_clocks::merged_row(const place& own, std::size_t with) {
+    const std::size_t start = rows_.size();
+    rows_.resize(start + nodes_);
+    for (node_id n = 0; n < nodes_; ++n)
+        rows_[start + n] = std::max(rows_[own.row * nodes_ + n], counter(with, n));
+    return static_cast<std::uint32_t>(start / nodes_);
+}
+
+}
+
+// <coterie/trace/trace_window.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+struct trace_window {
+    steady_time from = steady_time::min();
+    steady_time until = steady_time::max();
+
+    std::vector<node_id> nodes = {};
+
+    [[nodiscard]] bool shows(node_id n) const noexcept {
+        return nodes.empty() || std::find(nodes.begin(), nodes.end(), n) != nodes.end();
+    }
+
+    [[nodiscard]] bool shows(const trace_event& e) const noexcept {
+        return e.at >= from && e.at <= until && (e.node == no_node || shows(e.node));
+    }
+};
+
+}
+
+// <coterie/trace/diagram_layout.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+struct diagram_options {
+
+    std::string title = {};
+    trace_window part = {};
+
+    std::size_t max_events = 2000;
+
+    double max_width = 10'000;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+namespace detail {
+
+inline constexpr double letter = 6.2;
+
+inline double text_width(std::string_view text) {
+    return static_cast<double>(columns(text)) * letter;
+}
+
+class diagram_choice {
+public:
+    diagram_choice(const trace& t, const trace_window& part, std::size_t most)
+        : lane_of_(t.nodes(), none) {
+        for (node_id n = 0; n < t.nodes(); ++n) {
+            if (!part.shows(n)) continue;
+            lane_of_[n] = lanes.size();
+            lanes.push_back(n);
+        }
+        std::size_t ordinary = 0;
+        for (std::size_t i = 0; i < t.size(); ++i) {
+            if (!part.shows(t[i])) continue;
+            events.push_back(i);
+            if (is_ordinary(t[i].kind)) ++ordinary;
+        }
+        in_part = events.size();
+        if (in_part > most) thin_out(t, ordinary, most);
+    }
+
+    [[nodiscard]] bool has_lane(node_id n) const noexcept {
+        return n < lane_of_.size() && lane_of_[n] != none;
+    }
+
+    [[nodiscard]] std::size_t lane(node_id n) const noexcept { return lane_of_[n]; }
+
+    std::vector<node_id> lanes;
+    std::vector<std::size_t> events;
+    std::size_t in_part = 0;
+    std::uint64_t stride = 1;
+
+private:
+    static constexpr std::size_t none = ~std::size_t{0};
+
+    static bool is_ordinary(trace_kind kind) noexcept {
+        return is_of_message(kind) || kind == trace_kind::note;
+    }
+
+    void thin_out(const trace& t, std::size_t ordinary, std::size_t most) {
+        const std::size_t others = in_part - ordinary;
+        const std::size_t room = std::max(most / 4 + 1, most - std::min(most, others));
+        stride = (ordinary + room - 1) / room;
+        const auto goes = [&](std::size_t i) {
+            const trace_event e = t[i];
+            const std::uint64_t number = is_of_message(e.kind) ? e.message : i;
+            return is_ordinary(e.kind) && coterie::detail::mix64(number) % stride != 0;
+        };
+        events.erase(std::remove_if(events.begin(), events.end(), goes), events.end());
+    }
+
+    std::vector<std::size_t> lane_of_;
+};
+
+struct message_arrow {
+    enum class kind : std::uint8_t {
+        received,
+        copy,
+        lost,
+        open,
+        unsent
+    };
+
+    kind what;
+    std::size_t send;
+    std::size_t end;
+    point from, to;
+    bool to_itself = false;
+
+    [[nodiscard]] bool is(kind k) const noexcept { return what == k; }
+};
+
+struct division {
+    const network_state* state;
+    steady_time until;
+    double left, right;
+};
+
+class diagram_layout {
+public:
+    static constexpr double strip_top = 64, row_height = 24, right_margin = 24;
+
+    diagram_layout(const trace& t, const diagram_options& options)
+        : choice(t, options.part, options.max_events),
+          trace_(t),
+          part_(options.part),
+          sends_(t),
+          axis(times(), usual_latency(), widths(options.max_width)),
+          gap(choice.lanes.size() <= 6 ? 72 : 58),
+          left(left_margin()),
+          right(left + std::max(least_width, axis.width() + 2 * inset)) {
+        find_divisions();
+        has_world_row = std::any_of(choice.events.begin(), choice.events.end(),
+                                    [&t](std::size_t i) { return t[i].node == no_node; });
+        find_arrows();
+    }
+
+    [[nodiscard]] double x(steady_time t) const noexcept { return left + inset + axis.x(t); }
+    [[nodiscard]] double world_y() const noexcept {
+        return strip_top + (divisions.empty() ? 0 : row_height) + row_height / 2;
+    }
+    [[nodiscard]] double top() const noexcept {
+        return strip_top + (divisions.empty() ? 0 : row_height) + (has_world_row ? row_height : 0) +
+               8;
+    }
+    [[nodiscard]] double bottom() const noexcept {
+        return top() + gap * static_cast<double>(choice.lanes.size());
+    }
+    [[nodiscard]] double lane_y(std::size_t lane) const noexcept {
+        return top() + gap * (static_cast<double>(lane) + 0.5);
+    }
+
+    [[nodiscard]] point place(const trace_event& e) const noexcept {
+        return {x(e.at), e.node == no_node ? world_y() : lane_y(choice.lane(e.node))};
+    }
+
+    diagram_choice choice;
+
+private:
+    static constexpr double least_width = 700, inset = 18, stub = 24;
+
+    const trace& trace_;
+    const trace_window& part_;
+    trace_sends sends_;
+
+public:
+    time_axis axis;
+    double gap;
+    double left, right;
+    bool has_world_row = false;
+    std::vector<division> divisions;
+    std::vector<message_arrow> arrows;
+
+private:
+    [[nodiscard]] bool is_in_part(steady_time t) const noexcept {
+        return t >= part_.from && t <= part_.until;
+    }
+
+    [[nodiscard]] std::vector<steady_time> times() const {
+        std::vector<steady_time> times;
+        times.reserve(choice.events.size());
+        for (const std::size_t i : choice.events) times.push_back(trace_[i].at);
+        for (const network_state& s : trace_.network()) {
+            if (is_in_part(s.at)) times.push_back(s.at);
+        }
+        if (times.empty()) times.emplace_back();
+        return times;
+    }
+
+    [[nodiscard]] std::chrono::nanoseconds usual_latency() const {
+        std::vector<std::chrono::nanoseconds> all;
+        for (const std::size_t i : choice.events) {
+            const trace_event e = trace_[i];
+            const std::size_t send = e.kind == trace_kind::receive ? sends_.find(e.message) : i;
+            if (send < i && trace_[send].at < e.at) all.push_back(e.at - trace_[send].at);
+        }
+        if (all.empty()) return std::chrono::milliseconds(1);
+        const auto middle = all.begin() + static_cast<std::ptrdiff_t>(all.size() / 2);
+        std::nth_element(all.begin(), middle, all.end());
+        return *middle;
+    }
+
+    [[nodiscard]] axis_width widths(double whole) const {
+        const auto lanes = std::max<std::size_t>(1, choice.lanes.size());
+        const double needed =
+            static_cast<double>(choice.events.size()) / static_cast<double>(lanes) * 14;
+        constexpr double least = least_width - 2 * inset;
+        const double most = std::max(least, whole - left_margin() - 2 * inset - right_margin);
+        return {.least = std::min(most, std::max(least, std::min(needed, 5000.0))),
+                .most = std::min(most, std::clamp(needed * 2, 1200.0, 8000.0))};
+    }
+
+    [[nodiscard]] double left_margin() const {
+        double widest = 0;
+        for (const node_id n : choice.lanes)
+            widest = std::max(widest, text_width(clipped(trace_.name(n), 16)) * 1.3);
+        return 20 + widest + 14;
+    }
+
+    void find_divisions() {
+        const auto& states = trace_.network();
+        for (std::size_t i = 0; i < states.size(); ++i) {
+            const bool is_last = i + 1 == states.size();
+            const steady_time until = is_last ? steady_time::max() : states[i + 1].at;
+            const bool is_shown = until > part_.from && states[i].at <= part_.until;
+            const double from = x(states[i].at), to = is_last ? right : x(until);
+            if (!states[i].is_whole() && is_shown && from < to)
+                divisions.push_back({&states[i], until, from, to});
+        }
+    }
+
+    void find_arrows() {
+        std::vector<bool> has_end(trace_.size()), is_received(trace_.size());
+        for (const std::size_t i : choice.events) {
+            const trace_event e = trace_[i];
+            if (!is_of_message(e.kind) || e.kind == trace_kind::send) continue;
+            const std::size_t send = sends_.find(e.message);
+            const bool is_sent = send < i && part_.shows(trace_[send]);
+            if (is_sent) has_end[send] = true;
+            if (!choice.has_lane(e.peer)) continue;
+            if (e.kind == trace_kind::lose) {
+                if (is_sent) add_lost(send, i);
+            } else if (is_sent) {
+                add_received(send, i, is_received[send]);
+                is_received[send] = true;
+            } else {
+                add_unsent(i);
+            }
+        }
+        for (const std::size_t i : choice.events) {
+            const trace_event e = trace_[i];
+            if (e.kind == trace_kind::send && !has_end[i] && choice.has_lane(e.peer)) add_open(i);
+        }
+    }
+
+    void add_received(std::size_t send, std::size_t end, bool is_copy) {
+        using enum message_arrow::kind;
+        const trace_event e = trace_[end];
+        arrows.push_back({is_copy ? copy : received, send, end, place(trace_[send]), place(e),
+                          e.node == e.peer});
+    }
+
+    void add_lost(std::size_t send, std::size_t end) {
+        const trace_event s = trace_[send], e = trace_[end];
+        const point from = place(s);
+        const double goal = lane_y(choice.lane(e.peer));
+        const bool is_on_its_way = s.at < e.at && e.node != e.peer;
+        const point to =
+            is_on_its_way ? point{std::max(x(e.at), stub_end(s).x), goal - towards(s) * gap * 0.4}
+                          : stub_end(s);
+        arrows.push_back({message_arrow::kind::lost, send, end, from, to});
+    }
+
+    void add_open(std::size_t send) {
+        const trace_event s = trace_[send];
+        arrows.push_back({message_arrow::kind::open, send, send, place(s), stub_end(s)});
+    }
+
+    void add_unsent(std::size_t end) {
+        const trace_event e = trace_[end];
+        const point to = place(e);
+        const point from{2 * to.x - stub_end(e).x, stub_end(e).y};
+        arrows.push_back({message_arrow::kind::unsent, end, end, from, to});
+    }
+
+    [[nodiscard]] double towards(const trace_event& e) const noexcept {
+        return choice.lane(e.peer) > choice.lane(e.node) ? 1 : -1;
+    }
+
+    [[nodiscard]] point stub_end(const trace_event& e) const noexcept {
+        const point p = place(e);
+        const double lanes = std::max(1.0, std::abs(lane_y(choice.lane(e.peer)) - p.y) / gap);
+        const double part = std::min(0.88, 0.25 + 0.17 * lanes);
+        return {p.x + stub * 2 / (1 + lanes), p.y + towards(e) * gap * part};
+    }
+};
+
+}
+
+}
+
+// <coterie/trace/trace_text.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+void append_text(std::string& out, const trace& t, const trace_window& part = {});
+
+[[nodiscard]] inline std::string to_text(const trace& t, const trace_window& part = {}) {
+    std::string out;
+    append_text(out, t, part);
+    return out;
+}
+
+namespace detail {
+
+inline void append_deed(std::string& out, const trace_event& e) {
+    if (is_of_message(e.kind)) {
+        out.push_back('#');
+        coterie::detail::append_decimal(out, e.message);
+    } else if (e.kind != trace_kind::note) {
+        out.append(describe(e.kind));
+        if (!e.text.empty()) out.push_back(':');
+    }
+    if (e.text.empty()) return;
+    if (e.kind != trace_kind::note) out.push_back(' ');
+    append_printable(out, e.text);
+}
+
+constexpr unsigned places_for(steady_time t) noexcept {
+    const auto ns = t.time_since_epoch().count();
+    return ns % 1'000'000 == 0 ? 3 : ns % 1000 == 0 ? 6 : 9;
+}
+
+struct log_columns {
+    unsigned places = 3;
+    std::size_t time = 0;
+    std::size_t name = 0;
+    bool has_peers = false;
+
+    log_columns(const trace& t, const trace_window& part) {
+        std::string seconds;
+        for (const trace_event& e : t) {
+            if (!part.shows(e)) continue;
+            places = std::max(places, places_for(e.at));
+            seconds.clear();
+            append_seconds(seconds, e.at.time_since_epoch(), 0);
+            time = std::max(time, seconds.size());
+            if (e.node != no_node) name = std::max(name, columns(t.name(e.node)));
+            if (!is_of_message(e.kind)) continue;
+            has_peers = true;
+            name = std::max(name, columns(t.name(e.peer)));
+        }
+        time += 1 + places;
+    }
+};
+
+constexpr std::string_view arrow(trace_kind kind) noexcept {
+    if (kind == trace_kind::send) return " -> ";
+    if (kind == trace_kind::receive) return " <- ";
+    return kind == trace_kind::lose ? " -x " : "    ";
+}
+
+inline void append_line(std::string& out, const trace& t, const trace_event& e,
+                        const log_columns& widths) {
+    std::string seconds;
+    append_seconds(seconds, e.at.time_since_epoch(), widths.places);
+    out.append(2 + widths.time - std::min(widths.time, seconds.size()), ' ');
+    out.append(seconds).append(" s  ");
+    const std::size_t who = out.size();
+    if (e.node != no_node) append_printable(out, t.name(e.node));
+    pad_to(out, who, widths.name);
+    if (widths.has_peers) out.append(arrow(e.kind));
+    if (is_of_message(e.kind)) append_printable(out, t.name(e.peer));
+    pad_to(out, who, widths.has_peers ? 2 * widths.name + 4 : widths.name);
+    out.append("  ");
+    append_deed(out, e);
+    out.push_back('\n');
+}
+
+}
+
+inline void append_text(std::string& out, const trace& t, const trace_window& part) {
+    const detail::log_columns widths(t, part);
+    if (t.dropped() > 0) {
+        out.append("  (events before these, not kept: ");
+        coterie::detail::append_decimal(out, t.dropped());
+        out.append(")\n");
+    }
+    for (const trace_event& e : t) {
+        if (part.shows(e)) detail::append_line(out, t, e, widths);
+    }
+}
+
+}
+
+// <coterie/trace/detail/diagram_canvas.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+[[nodiscard]] inline std::string time_text(steady_time t) {
+    std::string text;
+    append_seconds(text, t.time_since_epoch(), places_for(t));
+    return text + " s";
+}
+
+[[nodiscard]] inline std::string duration_text(std::chrono::nanoseconds d) {
+    std::int64_t step = 1;
+    while (step <= d.count() / 100) step *= 10;
+    std::string text;
+    append_time(text, d, d, step);
+    return text;
+}
+
+struct diagram_canvas {
+    svg_writer svg;
+    const trace& source;
+    const diagram_options& options;
+    diagram_layout at;
+    label_space space;
+
+    diagram_canvas(std::string& out, const trace& t, const diagram_options& how)
+        : svg(out),
+          source(t),
+          options(how),
+          at(t, how),
+          space({at.left - 14, diagram_layout::strip_top, at.right + 4, at.bottom() + 6}) {}
+
+    [[nodiscard]] std::uint64_t color(node_id n) const noexcept { return at.choice.lane(n) % 12; }
+
+    [[nodiscard]] std::string deed_text(std::size_t event) const {
+        std::string text;
+        append_deed(text, source[event]);
+        return text;
+    }
+
+    void draw_cross(std::string_view kind, point p, double r) {
+        svg("<path class=\"", kind, "\" d=\"M", p.x - r, " ", p.y - r, "L", p.x + r, " ", p.y + r,
+            "M", p.x - r, " ", p.y + r, "L", p.x + r, " ", p.y - r, "\"/>");
+    }
+
+    static constexpr double label_height = 13;
+
+    void write_label(const box& b, std::string_view style, std::string_view text) {
+        svg("<text class=\"l ", style, "\" x=\"", b.left, "\" y=\"", b.bottom - 3, "\">",
+            svg_text(text), "</text>\n");
+    }
+
+    [[nodiscard]] std::array<box, 4> places_beside(point p, double width) const {
+        const bool is_on_lane = p.y > at.top();
+        const double above = is_on_lane ? -14 : 0, below = is_on_lane ? 14 : 0;
+        const double away = is_on_lane ? 4 : 10;
+        std::array<box, 4> places{};
+        std::size_t i = 0;
+        for (const double y : {p.y + above, p.y + below}) {
+            for (const double left : {p.x + away, p.x - away - width})
+                places[i++] = {left, y - label_height / 2, left + width, y + label_height / 2};
+        }
+        return places;
+    }
+};
+
+}
+
+// <coterie/trace/detail/diagram_arrows.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+inline void draw_head(diagram_canvas& canvas, point tip, point d) {
+    constexpr double length = 8, half = 3.2;
+    const point base{tip.x - d.x * length, tip.y - d.y * length};
+    canvas.svg("<path class=\"a\" d=\"M", tip.x, " ", tip.y, "L", base.x - d.y * half, " ",
+               base.y + d.x * half, "L", base.x + d.y * half, " ", base.y - d.x * half, "Z\"/>");
+}
+
+class diagram_arrows {
+public:
+    explicit diagram_arrows(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
+
+    void draw() {
+        for (const message_arrow& a : canvas_.at.arrows) draw_arrow(a);
+    }
+
+    void draw_labels() {
+        if (canvas_.at.arrows.size() > 120) return;
+        const std::size_t most_lines = canvas_.at.arrows.size() > 60 ? 1 : 2;
+        for (const message_arrow& a : canvas_.at.arrows) {
+            const std::string text = clipped(canvas_.source[a.send].text, 22);
+            if (text.empty() || a.is(message_arrow::kind::copy)) continue;
+            const auto best = canvas_.space.take_best(places_on(a, text_width(text)), most_lines);
+            if (best.has_value()) canvas_.write_label(*best, "lm", text);
+        }
+    }
+
+private:
+    void draw_arrow(const message_arrow& a) {
+        const point d = direction(a);
+        const bool has_head = !a.is(message_arrow::kind::lost) && !a.is(message_arrow::kind::open);
+        const double short_of = has_head ? 9 : 0;
+        const point tip{a.to.x - d.x * 3, a.to.y - d.y * 3};
+        const point end{a.to.x - d.x * short_of, a.to.y - d.y * short_of};
+        canvas_.svg("<g class=\"m c", canvas_.color(sender(a)), kind_class(a.what), "\">");
+        write_title(a);
+        for (const std::string_view kind : {"hit", ""}) {
+            canvas_.svg("<path", kind.empty() ? "" : " class=\"hit\"", " d=\"M", a.from.x, " ",
+                        a.from.y);
+            if (a.to_itself) {
+                const double high = a.from.y - canvas_.at.gap * 0.5;
+                canvas_.svg("C", a.from.x - 4, " ", high, " ", a.to.x + 4, " ", high, " ");
+            } else {
+                canvas_.svg("L");
+            }
+            canvas_.svg(end.x, " ", end.y, "\"/>");
+        }
+        if (has_head) draw_head(canvas_, tip, d);
+        if (a.is(message_arrow::kind::lost)) {
+            canvas_.draw_cross("x", a.to, 4);
+            canvas_.space.add(box::around(a.to, 5, 5));
+        }
+        canvas_.svg("</g>\n");
+        if (!a.to_itself) canvas_.space.add(segment{a.from, a.to});
+    }
+
+    static std::string_view kind_class(message_arrow::kind k) noexcept {
+        switch (k) {
+            case message_arrow::kind::copy: return " copy";
+            case message_arrow::kind::lost: return " lost";
+            case message_arrow::kind::open:
+            case message_arrow::kind::unsent: return " open";
+            case message_arrow::kind::received: break;
+        }
+        return "";
+    }
+
+    [[nodiscard]] node_id sender(const message_arrow& a) const {
+        const trace_event e = canvas_.source[a.send];
+        return e.kind == trace_kind::send ? e.node : e.peer;
+    }
+    [[nodiscard]] node_id receiver(const message_arrow& a) const {
+        const trace_event e = canvas_.source[a.send];
+        return e.kind == trace_kind::send ? e.peer : e.node;
+    }
+
+    void write_title(const message_arrow& a) {
+        using enum message_arrow::kind;
+        const trace_event s = canvas_.source[a.send], e = canvas_.source[a.end];
+        canvas_.svg("<title>", svg_text(canvas_.source.name(sender(a))), " \xE2\x86\x92 ",
+                    svg_text(canvas_.source.name(receiver(a))), "  ",
+                    svg_text(canvas_.deed_text(a.send)), "\n");
+        if (!a.is(unsent)) canvas_.svg("sent at ", svg_text(time_text(s.at)));
+        if (a.is(open)) canvas_.svg(", still in flight at the end");
+        if (a.is(unsent)) canvas_.svg("received at ", svg_text(time_text(e.at)), ", sent before");
+        if (a.is(lost)) canvas_.svg(", lost at ", svg_text(time_text(e.at)));
+        if (a.is(received) || a.is(copy))
+            canvas_.svg(a.is(copy) ? ", once more received at " : ", received at ",
+                        svg_text(time_text(e.at)), " after ", svg_text(duration_text(e.at - s.at)));
+        canvas_.svg("</title>");
+    }
+
+    static point direction(const message_arrow& a) noexcept {
+        if (a.to_itself) return {0, 1};
+        const double dx = a.to.x - a.from.x, dy = a.to.y - a.from.y;
+        const double length = std::max(1.0, std::sqrt(dx * dx + dy * dy));
+        return {dx / length, dy / length};
+    }
+
+    static std::array<box, 9> places_on(const message_arrow& a, double width) {
+        std::array<box, 9> places{};
+        std::size_t i = 0;
+        for (const double t : {0.5, 0.42, 0.58, 0.34, 0.66, 0.27, 0.73, 0.2, 0.8}) {
+            const point p{a.from.x + (a.to.x - a.from.x) * t, a.from.y + (a.to.y - a.from.y) * t};
+            places[i++] = box::around(p, width / 2, diagram_canvas::label_height / 2);
+        }
+        return places;
+    }
+
+    diagram_canvas& canvas_;
+};
+
+}
+
+// <coterie/trace/detail/diagram_divisions.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+class diagram_divisions {
+public:
+    explicit diagram_divisions(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
+
+    void draw() {
+        for (const division& d : canvas_.at.divisions) {
+            canvas_.svg("<g><title>", svg_text(division_text(*d.state)), "\nfrom ",
+                        svg_text(time_text(d.state->at)));
+            if (d.until != steady_time::max()) canvas_.svg(" until ", svg_text(time_text(d.until)));
+            canvas_.svg("</title>\n");
+            draw_groups(d);
+            draw_bar(d);
+            canvas_.svg("</g>\n");
+        }
+    }
+
+private:
+
+    [[nodiscard]] std::vector<std::uint32_t> groups(const network_state& s) const {
+        std::vector<std::uint32_t> groups;
+        for (const node_id n : canvas_.at.choice.lanes) {
+            if (std::find(groups.begin(), groups.end(), s.group(n)) == groups.end())
+                groups.push_back(s.group(n));
+        }
+        return groups;
+    }
+
+    [[nodiscard]] std::string division_text(const network_state& s) const {
+        std::string text;
+        const std::vector<std::uint32_t> all = groups(s);
+        for (const std::uint32_t group : all) {
+            if (all.size() == 1) break;
+            if (!text.empty()) text.append(" |");
+            for (const node_id n : canvas_.at.choice.lanes) {
+                if (s.group(n) != group) continue;
+                if (!text.empty()) text.push_back(' ');
+                text.append(canvas_.source.name(n));
+            }
+        }
+        for (const blocked_link& l : s.blocked) {
+            text.append(text.empty() ? "not " : ", not ").append(canvas_.source.name(l.from));
+            text.append(" \xE2\x86\x92 ").append(canvas_.source.name(l.to));
+        }
+        return text;
+    }
+
+    void draw_bar(const division& d) {
+        const double width = d.right - d.left, y = diagram_layout::strip_top;
+        canvas_.svg("<rect class=\"bar\" x=\"", d.left, "\" y=\"", y, "\" width=\"", width,
+                    "\" height=\"18\" rx=\"4\"/>");
+        const auto room = static_cast<std::size_t>(std::max(0.0, (width - 10) / letter));
+        if (room >= 5)
+            canvas_.svg("<text class=\"barl\" x=\"", d.left + 6, "\" y=\"", y + 13, "\">",
+                        svg_text(clipped(division_text(*d.state), room)), "</text>");
+        canvas_.svg("\n");
+    }
+
+    void draw_groups(const division& d) {
+        const auto& lanes = canvas_.at.choice.lanes;
+        const auto group = [&](std::size_t lane) { return d.state->group(lanes[lane]); };
+        const std::vector<std::uint32_t> all = groups(*d.state);
+        for (std::size_t first = 0, next = 0; first < lanes.size(); first = next) {
+            while (next < lanes.size() && group(next) == group(first)) ++next;
+            const auto number = std::find(all.begin(), all.end(), group(first)) - all.begin();
+            if (all.size() > 1)
+                draw_band(d, static_cast<std::uint64_t>(number) % 4,
+                          canvas_.at.lane_y(first) - canvas_.at.gap / 2,
+                          canvas_.at.gap * static_cast<double>(next - first));
+            if (next < lanes.size())
+                draw_wall(d, "wall", canvas_.at.lane_y(next) - canvas_.at.gap / 2);
+        }
+        for (std::size_t lane = 0; lane + 1 < lanes.size(); ++lane) {
+            if (group(lane) == group(lane + 1) && is_crossed(d, lane))
+                draw_wall(d, "half", canvas_.at.lane_y(lane) + canvas_.at.gap / 2);
+        }
+    }
+
+    [[nodiscard]] bool is_crossed(const division& d, std::size_t lane) const {
+        return std::any_of(
+            d.state->blocked.begin(), d.state->blocked.end(), [&](const blocked_link& l) {
+                if (!canvas_.at.choice.has_lane(l.from) || !canvas_.at.choice.has_lane(l.to))
+                    return false;
+                const auto [a, b] =
+                    std::minmax({canvas_.at.choice.lane(l.from), canvas_.at.choice.lane(l.to)});
+                return a <= lane && lane < b;
+            });
+    }
+
+    void draw_band(const division& d, std::uint64_t tint, double y, double height) {
+        canvas_.svg("<rect class=\"g", tint, "\" x=\"", d.left, "\" y=\"", y, "\" width=\"",
+                    d.right - d.left, "\" height=\"", height, "\"/>\n");
+    }
+    void draw_wall(const division& d, std::string_view kind, double y) {
+        canvas_.svg("<rect class=\"", kind, "\" x=\"", d.left, "\" y=\"", y - 2.5, "\" width=\"",
+                    d.right - d.left, "\" height=\"5\" rx=\"2.5\"/>\n");
+    }
+
+    diagram_canvas& canvas_;
+};
+
+}
+
+// <coterie/trace/detail/diagram_lanes.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+enum class lane_state : std::uint8_t {
+    absent,
+    up,
+    down,
+    paused
+};
+
+constexpr lane_state after(trace_kind kind, lane_state before) noexcept {
+    switch (kind) {
+        case trace_kind::start:
+        case trace_kind::restart:
+        case trace_kind::resume: return lane_state::up;
+        case trace_kind::crash: return lane_state::down;
+        case trace_kind::pause: return lane_state::paused;
+        default: return before;
+    }
+}
+
+inline void draw_stretch(diagram_canvas& canvas, lane_state state, double from, double to,
+                         double y) {
+    if (state == lane_state::absent || from >= to) return;
+    const auto line = [&](std::string_view kind) {
+        canvas.svg("<path class=\"", kind, "\" d=\"M", from, " ", y, "H", to, "\"/>");
+    };
+    if (state == lane_state::paused) line("pause");
+    line(state == lane_state::down ? "down" : "lane");
+}
+
+class diagram_lanes {
+public:
+    explicit diagram_lanes(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
+
+    void draw() {
+        for (const node_id n : canvas_.at.choice.lanes) draw_lane(n);
+    }
+
+    void repeat_names() {
+        constexpr double distance = 1100;
+        for (const node_id n : canvas_.at.choice.lanes) {
+            const std::string name = clipped(canvas_.source.name(n), 16);
+            const double y = canvas_.at.lane_y(canvas_.at.choice.lane(n));
+            for (double x = canvas_.at.left + distance; x < canvas_.at.right - distance / 3;
+                 x += distance) {
+                const auto best =
+                    canvas_.space.take_best(canvas_.places_beside({x, y}, text_width(name)), 3);
+                if (!best.has_value()) continue;
+                canvas_.svg("<g class=\"c", canvas_.color(n), "\">");
+                canvas_.write_label(*best, "again", name);
+                canvas_.svg("</g>");
+            }
+        }
+    }
+
+private:
+    void draw_lane(node_id n) {
+        const double y = canvas_.at.lane_y(canvas_.at.choice.lane(n));
+        canvas_.svg("<g class=\"c", canvas_.color(n),
+                    "\"><text class=\"name\" text-anchor=\"end\" x=\"", canvas_.at.left, "\" y=\"",
+                    y + 4.5, "\">", svg_text(clipped(canvas_.source.name(n), 16)), "<title>",
+                    svg_text(canvas_.source.name(n)), "</title></text>");
+        lane_state state = first_state(n);
+        double since = canvas_.at.left + 8;
+        for (const trace_event& e : canvas_.source) {
+            if (e.at > canvas_.options.part.until) break;
+            if (e.node != n || after(e.kind, state) == state) continue;
+            const double x = std::max(since, canvas_.at.x(e.at));
+            if (e.at >= canvas_.options.part.from) {
+                draw_stretch(canvas_, state, since, x, y);
+                since = x;
+            }
+            state = after(e.kind, state);
+        }
+        draw_stretch(canvas_, state, since, canvas_.at.right, y);
+        canvas_.svg("</g>\n");
+        canvas_.space.add(segment{{canvas_.at.left, y}, {canvas_.at.right, y}});
+        const double start = canvas_.at.x(steady_time::min());
+        for (const axis_skip& s : canvas_.at.axis.skips())
+            canvas_.svg("<path class=\"gap\" d=\"M", start + s.from + 8, " ", y, "H",
+                        start + s.until - 8, "\"/>\n");
+    }
+
+    [[nodiscard]] lane_state first_state(node_id n) const {
+        for (const trace_event& e : canvas_.source) {
+            if (e.node == n && e.kind != trace_kind::lose)
+                return e.kind == trace_kind::start ? lane_state::absent : lane_state::up;
+        }
+        return lane_state::up;
+    }
+
+    diagram_canvas& canvas_;
+};
+
+}
+
+// <coterie/trace/detail/diagram_marks.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+inline void draw_sign(diagram_canvas& canvas, trace_kind kind, point p) {
+    const auto circle = [&](std::string_view style, double r) {
+        canvas.svg("<circle class=\"", style, "\" cx=\"", p.x, "\" cy=\"", p.y, "\" r=\"", r,
+                   "\"/>");
+    };
+    switch (kind) {
+        case trace_kind::start:
+        case trace_kind::restart: circle("up", 5); break;
+        case trace_kind::note: circle("note", 4.5); break;
+        case trace_kind::crash: canvas.draw_cross("dead", p, 6); break;
+        case trace_kind::pause: circle("dot", 3); break;
+        case trace_kind::fault:
+            canvas.svg("<path class=\"fault\" d=\"M", p.x - 6, " ", p.y, "L", p.x, " ", p.y - 6,
+                       "L", p.x + 6, " ", p.y, "L", p.x, " ", p.y + 6, "Z\"/>");
+            break;
+        default: circle("dot", 2.4); break;
+    }
+}
+
+class diagram_marks {
+public:
+    explicit diagram_marks(diagram_canvas& canvas) : canvas_(canvas), clocks_(canvas.source) {}
+
+    void draw() {
+        for (std::size_t n = 0; n < canvas_.at.choice.events.size(); ++n) draw_mark(n);
+    }
+
+    void draw_labels() {
+        for (const std::size_t i : canvas_.at.choice.events) label_mark(i);
+    }
+
+private:
+    static bool has_mark(const trace_event& e) noexcept {
+        return e.kind != trace_kind::lose && e.kind != trace_kind::resume;
+    }
+
+    void draw_mark(std::size_t n) {
+        const std::size_t event = canvas_.at.choice.events[n];
+        const trace_event e = canvas_.source[event];
+        if (!has_mark(e)) return;
+        const point p = canvas_.at.place(e);
+        if (e.node == no_node) {
+            canvas_.svg("<path class=\"when\" d=\"M", p.x, " ", p.y, "V", canvas_.at.bottom(),
+                        "\"/>");
+            canvas_.svg("<g>");
+        } else {
+            canvas_.svg("<g class=\"c", canvas_.color(e.node), "\">");
+        }
+        canvas_.svg("<title>");
+        write_title(event);
+        write_hidden(n);
+        canvas_.svg("</title>");
+        draw_sign(canvas_, e.kind, p);
+        canvas_.svg("</g>\n");
+        const double r = is_of_message(e.kind) ? 3 : 7;
+        canvas_.space.add(box::around(p, r, r));
+    }
+
+    void write_title(std::size_t event) {
+        const trace_event e = canvas_.source[event];
+        canvas_.svg(svg_text(time_text(e.at)), "  ");
+        if (e.node != no_node) canvas_.svg(svg_text(canvas_.source.name(e.node)), " ");
+        write_deed(event);
+        if (clocks_.is_local(event)) {
+            canvas_.svg("\nclock");
+            for (node_id n = 0; n < canvas_.source.nodes(); ++n) {
+                const std::uint64_t count = clocks_.counter(event, n);
+                if (count > 0) canvas_.svg(" ", svg_text(canvas_.source.name(n)), ":", count);
+            }
+        }
+    }
+
+    void write_deed(std::size_t event) {
+        const trace_event e = canvas_.source[event];
+        if (is_of_message(e.kind))
+            canvas_.svg(e.kind == trace_kind::receive ? "from " : "to ",
+                        svg_text(canvas_.source.name(e.peer)), " ");
+        canvas_.svg(svg_text(canvas_.deed_text(event)));
+    }
+
+    void write_hidden(std::size_t n) {
+        const auto& events = canvas_.at.choice.events;
+        const trace_event top = canvas_.source[events[n]];
+        const auto is_now = [&](std::size_t i) { return canvas_.source[events[i]].at == top.at; };
+        const auto is_here = [&](std::size_t i) {
+            const trace_event e = canvas_.source[events[i]];
+            return e.node == top.node && has_mark(e);
+        };
+        for (std::size_t i = n + 1; i < events.size() && is_now(i); ++i)
+            if (is_here(i)) return;
+        for (std::size_t i = n; i > 0 && is_now(i - 1); --i) {
+            if (!is_here(i - 1)) continue;
+            canvas_.svg("\nbefore it, at the same time: ");
+            write_deed(events[i - 1]);
+        }
+    }
+
+    void label_mark(std::size_t event) {
+        const trace_event e = canvas_.source[event];
+        if (is_of_message(e.kind) || e.kind == trace_kind::start || e.kind == trace_kind::resume ||
+            is_division(e))
+            return;
+        const bool is_fault = e.kind == trace_kind::fault;
+        const std::string text = clipped(is_fault ? e.text : canvas_.deed_text(event), 30);
+        const point p = canvas_.at.place(e);
+        const auto best = canvas_.space.take_best(canvas_.places_beside(p, text_width(text)), 2);
+        if (!best.has_value()) return;
+        std::string style = is_fault || e.kind == trace_kind::crash ? "lf" : "lm";
+        canvas_.write_label(*best, style, text);
+    }
+
+    [[nodiscard]] bool is_division(const trace_event& e) const {
+        return e.node == no_node &&
+               std::any_of(canvas_.at.divisions.begin(), canvas_.at.divisions.end(),
+                           [&e](const division& d) { return d.state->at == e.at; });
+    }
+
+    diagram_canvas& canvas_;
+    trace_clocks clocks_;
+};
+
+}
+
+// <coterie/trace/detail/diagram_legend.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
+
+class diagram_legend {
+public:
+    explicit diagram_legend(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
+
+    [[nodiscard]] double bottom() const {
+        return top() + 20 * for_each_item([](const legend_item&, point) {}) + 8;
+    }
+
+    void draw() {
+        for_each_item([this](const legend_item& item, point p) {
+            (this->*item.draw)(p);
+            canvas_.svg("<text class=\"dim\" x=\"", p.x + 18, "\" y=\"", p.y + 4, "\">", item.name,
+                        "</text>\n");
+        });
+    }
+
+private:
+    struct legend_item {
+        std::string_view name;
+        bool occurs;
+        void (diagram_legend::*draw)(point p);
+    };
+
+    [[nodiscard]] double top() const noexcept {
+        return canvas_.at.bottom() + (canvas_.at.axis.skips().empty() ? 52 : 68);
+    }
+
+    template <class Use>
+    double for_each_item(Use use) const {
+        point p{36, top()};
+        double rows = 0;
+        for (const legend_item& item : items()) {
+            if (!item.occurs) continue;
+            const double width = 52 + text_width(item.name);
+            if (rows == 0) rows = 1;
+            if (p.x + width > canvas_.at.right && p.x > 36) {
+                p = {36, p.y + 20};
+                ++rows;
+            }
+            use(item, p);
+            p.x += width;
+        }
+        return rows;
+    }
+
+    [[nodiscard]] std::array<legend_item, 11> items() const {
+        using enum message_arrow::kind;
+        const bool has_starts = has_event(trace_kind::start) || has_event(trace_kind::restart);
+        return {
+            {{"message", has_arrow(received), &diagram_legend::legend_message},
+             {"second copy", has_arrow(copy), &diagram_legend::legend_copy},
+             {"lost", has_arrow(lost), &diagram_legend::legend_lost},
+             {"not seen to its end", has_arrow(open) || has_arrow(unsent),
+              &diagram_legend::legend_open},
+             {"start", has_starts, &diagram_legend::legend_sign<trace_kind::start>},
+             {"crash", has_event(trace_kind::crash),
+              &diagram_legend::legend_sign<trace_kind::crash>},
+             {"paused", has_event(trace_kind::pause), &diagram_legend::legend_pause},
+             {"note", has_event(trace_kind::note), &diagram_legend::legend_sign<trace_kind::note>},
+             {"fault", has_event(trace_kind::fault),
+              &diagram_legend::legend_sign<trace_kind::fault>},
+             {"partition", !canvas_.at.divisions.empty(), &diagram_legend::legend_wall},
+             {"nothing happens", !canvas_.at.axis.skips().empty(), &diagram_legend::legend_skip}}};
+    }
+
+    [[nodiscard]] bool has_arrow(message_arrow::kind k) const {
+        return std::any_of(canvas_.at.arrows.begin(), canvas_.at.arrows.end(),
+                           [k](const message_arrow& a) { return a.is(k); });
+    }
+    [[nodiscard]] bool has_event(trace_kind k) const {
+        return std::any_of(canvas_.at.choice.events.begin(), canvas_.at.choice.events.end(),
+                           [this, k](std::size_t i) { return canvas_.source[i].kind == k; });
+    }
+
+    void legend_line(std::string_view kind, point p) {
+        canvas_.svg("<path class=\"", kind, "\" d=\"M", p.x - 12, " ", p.y, "H", p.x + 6, "\"/>");
+    }
+    void legend_arrow(std::string_view kind, point p) {
+        canvas_.svg("<g class=\"m c0", kind, "\">");
+        legend_line("", p);
+        draw_head(canvas_, {p.x + 12, p.y}, {1, 0});
+        canvas_.svg("</g>");
+    }
+    void legend_message(point p) { legend_arrow("", p); }
+    void legend_copy(point p) { legend_arrow(" copy", p); }
+    void legend_open(point p) { legend_arrow(" open", p); }
+    void legend_lost(point p) {
+        canvas_.svg("<g class=\"m c0 lost\">");
+        legend_line("", p);
+        canvas_.draw_cross("x", {p.x + 8, p.y}, 4);
+        canvas_.svg("</g>");
+    }
+    template <trace_kind Kind>
+    void legend_sign(point p) {
+        canvas_.svg("<g class=\"c0\">");
+        draw_sign(canvas_, Kind, p);
+        canvas_.svg("</g>");
+    }
+    void legend_pause(point p) { draw_stretch(canvas_, lane_state::paused, p.x - 8, p.x + 8, p.y); }
+    void legend_wall(point p) {
+        canvas_.svg("<rect class=\"wall\" x=\"", p.x - 12, "\" y=\"", p.y - 2.5,
+                    "\" width=\"24\" height=\"5\" rx=\"2.5\"/>");
+    }
+    void legend_skip(point p) {
+        canvas_.svg("<rect class=\"skip\" x=\"", p.x - 10, "\" y=\"", p.y - 7,
+                    "\" width=\"20\" height=\"14\" rx=\"3\"/>");
+    }
+
+    diagram_canvas& canvas_;
+};
+
+}
+
+// <coterie/trace/space_time_diagram.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::trace {
+
+void append_svg(std::string& out, const trace& t, const diagram_options& options = {});
+
+[[nodiscard]] inline std::string to_svg(const trace& t, const diagram_options& options = {}) {
+    std::string out;
+    append_svg(out, t, options);
+    return out;
+}
+
+namespace detail {
+
+inline constexpr std::string_view diagram_style = R"(<style>
+svg{font:11px system-ui,-apple-system,"Segoe UI",Helvetica,Arial,sans-serif;fill:#1f2328}
+.bg{fill:#fff}.dim{fill:#59636e}.grid{stroke:#d8dee4}.h{font-size:16px;font-weight:600}
+.name{font-size:13px;font-weight:600;fill:currentColor}
+.lane{stroke:#8c959f;stroke-width:2}.down{stroke:#cf222e;stroke-width:1.5;stroke-dasharray:1 6;stroke-linecap:round}
+.pause{stroke:#bf8700;stroke-width:9;stroke-linecap:round;opacity:.4}
+.skip{fill:#6e7781;opacity:.08}.gap{stroke:#fff;stroke-width:4;stroke-dasharray:3 4}
+.m{fill:none;stroke:currentColor;stroke-width:1.4}.m .a{fill:currentColor;stroke:none}
+.copy{stroke-dasharray:5 3}.open{stroke-dasharray:1.5 3;opacity:.7}.lost{opacity:.75}
+.x{stroke:#cf222e;stroke-width:2;stroke-dasharray:none;stroke-linecap:round}.hit{stroke:#000;stroke-width:9;opacity:0}
+.m:hover{stroke-width:3}.dot{fill:currentColor}.note{fill:#fff;stroke:currentColor;stroke-width:2}
+.up{fill:#fff;stroke:#1a7f37;stroke-width:2}.dead{fill:none;stroke:#cf222e;stroke-width:2.5;stroke-linecap:round}
+.fault{fill:#bc4c00}.when{stroke:#bc4c00;stroke-dasharray:2 4;opacity:.6}
+.l{paint-order:stroke;stroke:#fff;stroke-width:3.5px;stroke-linejoin:round}.lm{fill:#424a53}.lf{fill:#953800}.again{fill:currentColor;font-weight:600}
+.bar{fill:#cf222e;fill-opacity:.12;stroke:#cf222e;stroke-opacity:.45}.barl{fill:#a40e26}
+.wall{fill:#cf222e;opacity:.4}.half{fill:#cf222e;opacity:.16}
+.g0{fill:#54aeff;opacity:.13}.g1{fill:#e3a008;opacity:.14}.g2{fill:#4ac26b;opacity:.14}.g3{fill:#c297ff;opacity:.15}
+.c0{color:#0969da}.c1{color:#bc4c00}.c2{color:#1a7f37}.c3{color:#8250df}.c4{color:#bf3989}.c5{color:#1b7c83}
+.c6{color:#9a6700}.c7{color:#57606a}.c8{color:#0a3069}.c9{color:#7d4e00}.c10{color:#116329}.c11{color:#953800}
+@media (prefers-color-scheme:dark){
+svg{fill:#e6edf3}.bg{fill:#0d1117}.dim{fill:#9198a1}.grid{stroke:#262c34}.lane{stroke:#656c76}.down{stroke:#f85149}
+.gap{stroke:#0d1117}.x,.dead{stroke:#f85149}.note,.up{fill:#0d1117}.up{stroke:#3fb950}.fault{fill:#f0883e}.when{stroke:#f0883e}
+.l{stroke:#0d1117}.lm{fill:#b7bdc8}.lf{fill:#ffa657}.bar{fill:#f85149;fill-opacity:.16;stroke:#f85149}.barl{fill:#ff9492}
+.wall,.half{fill:#f85149}.pause{stroke:#d29922}
+.c0{color:#58a6ff}.c1{color:#f0883e}.c2{color:#3fb950}.c3{color:#bc8cff}.c4{color:#f778ba}.c5{color:#39c5cf}
+.c6{color:#d29922}.c7{color:#9198a1}.c8{color:#a5d6ff}.c9{color:#e3b341}.c10{color:#7ee787}.c11{color:#ffa198}}
+</style>
+)";
+
+[[nodiscard]] inline std::string summary(const diagram_canvas& canvas) {
+    std::string text;
+    const auto count = [&text](std::uint64_t n, const char* what) {
+        if (!text.empty()) text += ", ";
+        coterie::detail::append_decimal(text, n);
+        text += what;
+        if (n != 1) text += 's';
+    };
+    count(canvas.at.choice.lanes.size(), " node");
+    count(canvas.at.choice.in_part, " event");
+    if (canvas.at.choice.stride > 1) {
+        text += "; drawn: about one message and note of ";
+        coterie::detail::append_decimal(text, canvas.at.choice.stride);
+    }
+    if (canvas.source.dropped() > 0) count(canvas.source.dropped(), " earlier one");
+    if (canvas.source.dropped() > 0) text += " not kept";
+    return text;
+}
+
+inline void open_diagram(diagram_canvas& canvas, double height) {
+    const double width = canvas.at.right + diagram_layout::right_margin;
+    canvas.svg("<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"", width, "\" height=\"", height,
+               "\" viewBox=\"0 0 ", width, " ", height, "\">\n", diagram_style,
+               "<rect class=\"bg\" width=\"100%\" height=\"100%\"/>\n<text class=\"h\" x=\"20\" "
+               "y=\"30\">",
+               svg_text(canvas.options.title.empty() ? "Space-time diagram" : canvas.options.title),
+               "</text>\n<text class=\"dim\" x=\"20\" y=\"49\">", svg_text(summary(canvas)),
+               "</text>\n");
+}
+
+inline void draw_axis(diagram_canvas& canvas) {
+    const double top = canvas.at.top(), bottom = canvas.at.bottom();
+    const double start = canvas.at.x(steady_time::min());
+    for (const axis_skip& s : canvas.at.axis.skips()) {
+        canvas.svg("<g><title>", svg_text(duration_text(s.length)),
+                   " in which nothing happens, cut short</title><rect class=\"skip\" x=\"",
+                   start + s.from + 5, "\" y=\"", top, "\" width=\"", s.until - s.from - 10,
+                   "\" height=\"", bottom - top + 6,
+                   "\" rx=\"4\"/><text class=\"dim\" "
+                   "text-anchor=\"middle\" font-style=\"italic\" x=\"",
+                   start + (s.from + s.until) / 2, "\" y=\"", bottom + 36, "\">+",
+                   svg_text(duration_text(s.length)), "</text></g>\n");
+    }
+    for (const axis_tick& t : canvas.at.axis.ticks()) {
+        const double x = start + t.x;
+        canvas.svg("<path class=\"grid\" d=\"M", x, " ", top, "V", bottom + 6,
+                   "\"/><text class=\"dim\" text-anchor=\"middle\" x=\"", x, "\" y=\"", bottom + 20,
+                   "\">", svg_text(t.label), "</text>\n");
+    }
+}
+
+inline void draw_diagram(diagram_canvas& canvas) {
+    diagram_lanes lanes(canvas);
+    diagram_arrows arrows(canvas);
+    diagram_marks marks(canvas);
+    diagram_legend legend(canvas);
+    open_diagram(canvas, legend.bottom());
+    diagram_divisions(canvas).draw();
+    draw_axis(canvas);
+    lanes.draw();
+    arrows.draw();
+    marks.draw();
+
+    marks.draw_labels();
+    arrows.draw_labels();
+    lanes.repeat_names();
+    legend.draw();
+    canvas.svg("</svg>\n");
+}
+
+}
+
+inline void append_svg(std::string& out, const trace& t, const diagram_options& options) {
+    detail::diagram_canvas canvas(out, t, options);
+    detail::draw_diagram(canvas);
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/failure_diagram.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+inline bool is_traffic(const trace::trace_event& e) {
+    return trace::is_of_message(e.kind) || e.kind == trace::trace_kind::note;
+}
+
+inline std::vector<bool> choose_events(const trace::trace& run, std::size_t end) {
+
+    constexpr std::size_t room = 200;
+    std::vector<std::size_t> causes;
+    std::vector<std::size_t> notes;
+    for (std::size_t i = 0; i < end; ++i) {
+        if (run[i].kind == trace::trace_kind::note) notes.push_back(i);
+        if (!is_traffic(run[i]) && run[i].kind != trace::trace_kind::start) causes.push_back(i);
+    }
+
+    if (notes.size() <= 10) causes.insert(causes.end(), notes.begin(), notes.end());
+
+    std::vector<bool> is_chosen(end, end <= room);
+    const auto choose_around = [&](std::size_t event, std::size_t reach) {
+        const std::size_t last = std::min(event + reach, end);
+        for (std::size_t i = event - std::min(event, reach); i < last; ++i) is_chosen[i] = true;
+    };
+    choose_around(end, room / 2);
+    for (const std::size_t event : causes) choose_around(event, room / 4 / causes.size());
+    return is_chosen;
+}
+
+inline std::string failure_svg(const trace::trace& run, const scenario_result& result) {
+    const steady_time until =
+        result.failed_at.value_or(run.empty() ? steady_time() : run[run.size() - 1].at);
+    std::size_t end = 0;
+    while (end < run.size() && run[end].at <= until) ++end;
+
+    const std::vector<bool> is_chosen = choose_events(run, end);
+    std::set<trace::message_number> messages;
+    for (std::size_t i = 0; i < end; ++i)
+        if (is_chosen[i] && trace::is_of_message(run[i].kind)) messages.insert(run[i].message);
+
+    trace::trace excerpt;
+    for (trace::node_id id = 0; id < run.nodes(); ++id) excerpt.name_node(id, run.name(id));
+    for (const trace::network_state& state : run.network())
+        if (state.at <= until) excerpt.separate(state.at, state.group_of_node, state.blocked);
+    for (std::size_t i = 0; i < end; ++i) {
+        const trace::trace_event e = run[i];
+        if (is_chosen[i] || !is_traffic(e) || messages.contains(e.message))
+            excerpt.record(e.at, e.kind, e.node, e.peer, e.message, e.text);
+    }
+
+    std::string title = result.failure.substr(0, result.failure.find('\n'));
+    if (excerpt.size() < end) title += " (only messages near the faults and the failure are drawn)";
+    const std::string kind = result.failure.substr(0, result.failure.find_first_of(":\n"));
+    excerpt.record(until, trace::trace_kind::fault, trace::no_node, trace::no_node, 0, kind);
+    return trace::to_svg(excerpt, {.title = title});
+}
+
+inline std::string draw_failure(const trace::trace& run, const scenario_result& result,
+                                const std::string& path) {
+    const std::string svg = failure_svg(run, result);
+    bool is_written = false;
+    if (std::FILE* const file = std::fopen(path.c_str(), "wb")) {
+        is_written = std::fwrite(svg.data(), 1, svg.size(), file) == svg.size();
+        is_written = std::fclose(file) == 0 && is_written;
+    }
+    return is_written ? "drawn in " + path + "\n" : path + " cannot be written\n";
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/event_queue.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+template <class Event>
+class event_queue {
+public:
+
+    struct entry {
+        steady_time at;
+        Event what;
+    };
+
+    [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
+    [[nodiscard]] std::size_t size() const noexcept { return heap_.size(); }
+
+    [[nodiscard]] steady_time next_time() const {
+        COTERIE_ASSERT(!empty());
+        return heap_.front().at;
+    }
+
+    [[nodiscard]] const Event& next() const {
+        COTERIE_ASSERT(!empty());
+        return heap_.front().what;
+    }
+
+    void push(steady_time at, Event what) {
+        heap_.push_back({at, next_sequence_++, std::move(what)});
+        sift_up(heap_.size() - 1);
+    }
+
+    entry pop() {
+        COTERIE_ASSERT(!empty());
+        entry next{heap_.front().at, std::move(heap_.front().what)};
+        if (heap_.size() > 1) {
+            heap_.front() = std::move(heap_.back());
+            heap_.pop_back();
+            sift_down(0);
+        } else {
+            heap_.pop_back();
+        }
+        return next;
+    }
+
+    template <std::predicate<const Event&> P>
+    void erase_if(P is_unwanted) {
+        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
+        for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
+            if (i < heap_.size()) sift_down(i);
+    }
+
+    void clear() noexcept { heap_.clear(); }
+
+private:
+    struct item {
+        steady_time at;
+        std::uint64_t sequence;
+        Event what;
+
+        [[nodiscard]] bool before(const item& other) const noexcept {
+            return at != other.at ? at < other.at : sequence < other.sequence;
+        }
+    };
+
+    static constexpr std::size_t fan_out = 4;
+
+    void sift_up(std::size_t i) {
+        item moving = std::move(heap_[i]);
+        while (i > 0) {
+            const std::size_t parent = (i - 1) / fan_out;
+            if (!moving.before(heap_[parent])) break;
+            heap_[i] = std::move(heap_[parent]);
+            i = parent;
+        }
+        heap_[i] = std::move(moving);
+    }
+
+    void sift_down(std::size_t i) {
+        item moving = std::move(heap_[i]);
+        const std::size_t size = heap_.size();
+        for (std::size_t first = i * fan_out + 1; first < size; first = i * fan_out + 1) {
+            const std::size_t end = first + fan_out < size ? first + fan_out : size;
+            std::size_t least = first;
+            for (std::size_t child = first + 1; child < end; ++child)
+                if (heap_[child].before(heap_[least])) least = child;
+            if (!heap_[least].before(moving)) break;
+            heap_[i] = std::move(heap_[least]);
+            i = least;
+        }
+        heap_[i] = std::move(moving);
+    }
+
+    std::vector<item> heap_;
+    std::uint64_t next_sequence_ = 0;
+};
+
+}
+
+// <coterie/sim/detail/anchor.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+class anchored_base;
+
+class anchor {
+public:
+    anchor() = default;
+    anchor(const anchor&) = delete;
+    anchor& operator=(const anchor&) = delete;
+    ~anchor() { release(); }
+
+    explicit operator bool() const noexcept { return callback_ != nullptr; }
+
+    void release() noexcept;
+
+private:
+    friend anchored_base;
+    anchored_base* callback_ = nullptr;
+};
+
+class anchored_base {
+public:
+    anchored_base() = default;
+    explicit anchored_base(anchor& object) noexcept : object_(&object) {
+        object.release();
+        object.callback_ = this;
+    }
+    anchored_base(anchored_base&& other) noexcept : object_(std::exchange(other.object_, nullptr)) {
+        if (object_ != nullptr) object_->callback_ = this;
+    }
+    anchored_base& operator=(anchored_base&& other) noexcept {
+        if (this == &other) return *this;
+        let_go();
+        object_ = std::exchange(other.object_, nullptr);
+        if (object_ != nullptr) object_->callback_ = this;
+        return *this;
+    }
+    ~anchored_base() { let_go(); }
+
+    explicit operator bool() const noexcept { return object_ != nullptr; }
+
+protected:
+    void let_go() noexcept {
+        if (object_ != nullptr) std::exchange(object_, nullptr)->callback_ = nullptr;
+    }
+
+private:
+    friend anchor;
+    anchor* object_ = nullptr;
+};
+
+template <class T>
+class anchored : public anchored_base {
+public:
+    anchored() = default;
+
+    anchored(T& object, anchor& a) noexcept : anchored_base(a), value_(&object) {}
+
+    [[nodiscard]] T* get() const noexcept { return *this ? value_ : nullptr; }
+
+    T* release() noexcept {
+        T* const value = get();
+        let_go();
+        return value;
+    }
+
+private:
+    T* value_ = nullptr;
+};
+
+inline void anchor::release() noexcept {
+    if (callback_ != nullptr) std::exchange(callback_, nullptr)->object_ = nullptr;
+}
+
+}
+
+// <coterie/sim/task.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+namespace detail {
+
+template <class Result>
+struct task_promise;
+
+struct continuation {
+    std::coroutine_handle<> next;
+    anchor in_task;
+};
+
+}
+
+template <class Result = void>
+class [[nodiscard]] task {
+public:
+    using promise_type = detail::task_promise<Result>;
+
+    task(task&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
+    task& operator=(task&& other) noexcept {
+        std::swap(handle_, other.handle_);
+        return *this;
+    }
+    task(const task&) = delete;
+    task& operator=(const task&) = delete;
+    ~task() {
+        if (handle_) handle_.destroy();
+    }
+
+    [[nodiscard]] bool done() const noexcept { return handle_.done(); }
+
+    [[nodiscard]] auto operator co_await() const noexcept {
+        struct awaiter {
+            std::coroutine_handle<promise_type> handle;
+            detail::continuation after{};
+
+            [[nodiscard]] bool await_ready() const noexcept { return handle.done(); }
+            void await_suspend(std::coroutine_handle<> next) noexcept {
+                COTERIE_ASSERT(!handle.promise().awaiting);
+                after.next = next;
+                handle.promise().awaiting = {after, after.in_task};
+            }
+            Result await_resume() const { return handle.promise().take(); }
+        };
+        return awaiter{handle_};
+    }
+
+private:
+    friend promise_type;
+    explicit task(std::coroutine_handle<promise_type> handle) noexcept : handle_(handle) {}
+
+    std::coroutine_handle<promise_type> handle_;
+};
+
+namespace detail {
+
+struct COTERIE_DETAIL_PROCESS_WIDE unclaimed_exception {
+    static bool is_there() noexcept { return is_there_; }
+    static void put(const std::exception_ptr& e) noexcept {
+        if (std::exchange(is_there_, true)) return;
+        held_ = e;
+    }
+
+    static std::exception_ptr take() noexcept {
+        is_there_ = false;
+        return std::exchange(held_, nullptr);
+    }
+
+private:
+
+    static inline constinit thread_local bool is_there_ = false;
+    static inline thread_local std::exception_ptr held_;
+};
+
+struct task_promise_base {
+    anchored<continuation> awaiting;
+    std::exception_ptr exception;
+
+    struct final_awaiter {
+        [[nodiscard]] bool await_ready() const noexcept { return false; }
+        template <class Promise>
+        std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> done) const noexcept {
+            task_promise_base& ended = done.promise();
+            if (const continuation* const after = ended.awaiting.release()) return after->next;
+            if (ended.exception) unclaimed_exception::put(ended.exception);
+            return std::noop_coroutine();
+        }
+        void await_resume() const noexcept {}
+    };
+
+    [[nodiscard]] std::suspend_never initial_suspend() const noexcept { return {}; }
+    [[nodiscard]] final_awaiter final_suspend() const noexcept { return {}; }
+    void unhandled_exception() noexcept { exception = std::current_exception(); }
+
+    void claim() const {
+        if (!exception) return;
+        if (unclaimed_exception::is_there()) (void)unclaimed_exception::take();
+        std::rethrow_exception(exception);
+    }
+};
+
+template <class Result>
+struct task_promise : task_promise_base {
+    std::optional<Result> result;
+
+    task<Result> get_return_object() {
+        return task<Result>(std::coroutine_handle<task_promise>::from_promise(*this));
+    }
+    template <class T>
+    void return_value(T&& value) {
+        result.emplace(std::forward<T>(value));
+    }
+    Result take() {
+        claim();
+        return *std::move(result);
+    }
+};
+
+template <>
+struct task_promise<void> : task_promise_base {
+    task<void> get_return_object() {
+        return task<void>(std::coroutine_handle<task_promise>::from_promise(*this));
+    }
+    void return_void() const noexcept {}
+    void take() const { claim(); }
+};
+
+}
+
+}
+
+// <coterie/sim/detail/world_events.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+class event_target {
+public:
+    virtual void on_event(std::uint64_t token) = 0;
+
+protected:
+    ~event_target() = default;
+};
+
+struct event {
+    event_target* target;
+    std::uint64_t token;
+};
+
+struct COTERIE_DETAIL_PROCESS_WIDE exception_site {
+    std::string text;
+    steady_time at;
+
+    static inline constinit thread_local exception_site* current = nullptr;
+};
+
+class world_events {
+public:
+    explicit world_events(std::uint64_t seed) noexcept : seed_(seed) {}
+
+    [[nodiscard]] std::uint64_t seed() const noexcept { return seed_; }
+
+    [[nodiscard]] steady_time now() const noexcept { return now_; }
+
+    [[nodiscard]] std::uint64_t count() const noexcept { return count_; }
+
+    void push(steady_time when, event e) { queue_.push(when, e); }
+
+    void forget(const event_target& target);
+
+    [[nodiscard]] bool has_one_until(steady_time when) const noexcept {
+        return !queue_.empty() && queue_.next_time() <= when;
+    }
+
+    bool step() {
+        if (queue_.empty()) return false;
+        const auto next = queue_.pop();
+        at_once_ = next.at == now_ ? at_once_ + 1 : 0;
+
+        COTERIE_ASSERT(at_once_ < max_events_at_once);
+        now_ = next.at;
+        ++count_;
+        observe(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
+        next.what.target->on_event(next.what.token);
+        if (!survived_.empty()) rethrow_next();
+        return true;
+    }
+
+    void pass_on(std::string_view whose, callback<void()> rethrow);
+
+    template <class F, class End>
+    void run(std::string_view whose, F&& f, End&& end) {
+#ifdef __cpp_exceptions
+        try {
+            std::forward<F>(f)();
+            if (unclaimed_exception::is_there())
+                std::rethrow_exception(unclaimed_exception::take());
+        } catch (...) {
+            tell_exception(whose);
+            std::forward<End>(end)();
+            throw;
+        }
+#else
+        (void)whose, (void)end;
+        std::forward<F>(f)();
+#endif
+    }
+
+    void skip_to(steady_time when) noexcept { now_ = when; }
+
+    [[nodiscard]] trace::trace* recorder() const noexcept { return recorder_; }
+    void record_to(trace::trace* recorder) noexcept { recorder_ = recorder; }
+
+    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_; }
+    void observe(std::uint64_t value) noexcept {
+        hash_ = coterie::detail::mix64(hash_ ^ value) + value;
+    }
+
+    void tell(trace::trace_kind kind, trace::node_id id, std::string_view text);
+
+    [[nodiscard]] std::uint64_t next_message() noexcept { return ++messages_; }
+
+private:
+    static constexpr std::uint64_t max_events_at_once = 100'000'000;
+
+    struct idle_target final : event_target {
+        void on_event(std::uint64_t  ) override {}
+    };
+
+    void rethrow_next();
+
+    void tell_exception(std::string_view whose) const;
+
+    std::uint64_t seed_;
+    steady_time now_;
+    event_queue<event> queue_;
+    trace::trace* recorder_ = nullptr;
+    std::uint64_t hash_ = 0;
+    std::uint64_t count_ = 0;
+
+    std::uint64_t at_once_ = 0;
+    std::uint64_t messages_ = 0;
+    std::vector<callback<void()>> survived_;
+    idle_target idle_;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void world_events::forget(const event_target& target) {
+    queue_.erase_if([&target](const event& e) { return e.target == &target; });
+}
+
+COTERIE_DETAIL_DECL void world_events::pass_on(std::string_view whose, callback<void()> rethrow) {
+    tell_exception(whose);
+    survived_.push_back(std::move(rethrow));
+
+    push(now_, {&idle_, 0});
+}
+
+COTERIE_DETAIL_DECL void world_events::tell(trace::trace_kind kind, trace::node_id id,
+                                            std::string_view text) {
+    observe(static_cast<std::uint64_t>(kind) << 32 | id);
+    for (const char c : text) observe(static_cast<unsigned char>(c));
+    if (recorder_ != nullptr) recorder_->record(now_, kind, id, trace::no_node, 0, text);
+}
+
+COTERIE_DETAIL_DECL void world_events::rethrow_next() {
+    callback<void()> rethrow = std::move(survived_.front());
+    survived_.erase(survived_.begin());
+    rethrow();
+}
+
+COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) const {
+    std::string text = "exception out of ";
+    text += whose;
+    text += " at ";
+    append_duration(text, now_.time_since_epoch());
+    if (exception_site::current != nullptr) {
+        *exception_site::current = {.text = text, .at = now_};
+        return;
+    }
+    std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
+}
+
+#endif
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/guarded_run.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+template <class Run>
+[[nodiscard]] scenario_result guarded_run(Run run) {
+    scenario_result result;
+    exception_site site;
+    exception_site* const outer = std::exchange(exception_site::current, &site);
+    const auto fail = [&] {
+        result.passed = false;
+        result.failure = "threw \"" + coterie::detail::current_exception_text() + '"';
+        if (site.text.empty()) return;
+        result.failure += ": " + site.text;
+        result.failed_at = site.at;
+    };
+    coterie::detail::try_catch([&] { result = run(); }, fail);
+    exception_site::current = outer;
+    return result;
+}
+
+}
+
+// <coterie/sim/detail/message_text.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+struct host_packet;
+
+template <class M>
+concept byte_message = requires(M& m) {
+    requires sizeof(*std::data(m)) == 1;
+    std::size(m);
+};
+
+template <class M>
+concept variant_message = requires(const M& m) {
+    { m.valueless_by_exception() } -> std::same_as<bool>;
+};
+
+constexpr std::string_view last_name(std::string_view written) {
+    if (written.ends_with(']')) written.remove_suffix(1);
+    if (written.ends_with('>')) {
+        std::size_t open = 0;
+        do {
+            if (written.back() == '>') ++open;
+            if (written.back() == '<') --open;
+            written.remove_suffix(1);
+        } while (open != 0 && !written.empty());
+    }
+    constexpr std::string_view letters =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
+    const std::size_t before = written.find_last_not_of(letters);
+    return written.substr(before == std::string_view::npos ? 0 : before + 1);
+}
+
+template <class T>
+constexpr auto type_name() {
+    return last_name(__PRETTY_FUNCTION__);
+}
+
+template <class M>
+std::string describe_message(const M& m) {
+    if constexpr (text_form<M>) {
+        return coterie::to_string(m);
+    } else if constexpr (requires {
+                             { to_string(m) } -> std::convertible_to<std::string>;
+                         }) {
+        return to_string(m);
+    } else if constexpr (std::convertible_to<const M&, std::string_view>) {
+        return std::string(std::string_view(m));
+    } else if constexpr (std::is_arithmetic_v<M>) {
+        return std::to_string(m);
+    } else if constexpr (byte_message<M>) {
+        return std::to_string(std::size(m)) + " bytes";
+    } else if constexpr (variant_message<M>) {
+        return visit([](const auto& alternative) { return describe_message(alternative); }, m);
+    } else {
+        return std::string(type_name<M>());
+    }
+}
+
+inline std::string short_hash(std::span<const std::byte> bytes) {
+    trace::trace_hash hash;
+    hash.add({}, {reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+    char digits[9];
+    std::snprintf(digits, sizeof digits, "%08x", static_cast<unsigned>(hash.value()));
+    return digits;
+}
+
+template <class M>
+std::string content_mark(const M& m, const std::string& label) {
+    if constexpr (byte_message<const M>) {
+        return " #" + short_hash(std::as_bytes(std::span(std::data(m), std::size(m))));
+    } else if constexpr (std::is_same_v<M, host_packet>) {
+        return detail::content_mark(m.bytes, label);
+    } else if constexpr (encodable<M>) {
+        return detail::content_mark(coterie::detail::encoding<M>::for_digest(m), label);
+    } else if constexpr (variant_message<M>) {
+        return visit([&](const auto& held) { return detail::content_mark(held, label); }, m);
+    } else if constexpr (std::has_unique_object_representations_v<M>) {
+        return detail::content_mark(std::as_bytes(std::span(&m, 1)), label);
+    } else {
+
+        if (std::is_empty_v<M> || label != type_name<M>()) return {};
+        [[maybe_unused]] static const int once = std::fprintf(
+            stderr,
+            "the check of determinism cannot read the message `%s`: give it COTERIE_FIELDS or a to_string\n",
+            label.c_str());
+        return {};
+    }
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST)
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#ifndef _WIN32
+#include <signal.h>
+#include <unistd.h>
+#endif
+
+// <coterie/sim/detail/run_watch.hpp>
+#ifdef __ELF__
+
+extern "C" [[gnu::weak]] void __sanitizer_set_death_callback(void (*callback)());
+#endif
+
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+inline std::string replay_advice(std::uint64_t seed) {
+    return "to see it again, set COTERIE_SEED=" + std::to_string(seed) + '\n';
+}
+
+class hang_watch {
+public:
+    hang_watch(std::uint64_t seed, std::chrono::nanoseconds timeout)
+        : thread_([this, seed, timeout] { watch(seed, timeout); }) {}
+    ~hang_watch() {
+        {
+            const std::scoped_lock lock(mutex_);
+            is_done_ = true;
+        }
+        done_.notify_one();
+        thread_.join();
+    }
+
+private:
+    void watch(std::uint64_t seed, std::chrono::nanoseconds timeout) {
+        std::unique_lock lock(mutex_);
+        const auto tell = [seed](const char* what) {
+            std::fputs(("seed " + std::to_string(seed) + what + replay_advice(seed)).c_str(),
+                       stderr);
+        };
+        for (int tenth = 0; tenth < 10; ++tenth) {
+            if (done_.wait_for(lock, timeout / 10, [this] { return is_done_; })) return;
+
+            if (tenth == 0) tell(" is slow, or hangs\n");
+        }
+        tell(" hangs: its run has exceeded test_options::timeout\n");
+        std::abort();
+    }
+
+    std::mutex mutex_;
+    std::condition_variable done_;
+    bool is_done_ = false;
+    std::thread thread_;
+};
+
+#ifdef _WIN32
+struct crash_watch {
+    explicit crash_watch(std::uint64_t  ) {}
+};
+#else
+
+class COTERIE_DETAIL_PROCESS_WIDE crash_watch {
+public:
+    explicit crash_watch(std::uint64_t seed)
+        : text_("seed " + std::to_string(seed) + " crashes\n" + replay_advice(seed)) {
+        current_ = this;
+
+        stack_t own{};
+        own.ss_sp = stack_.data();
+        own.ss_size = stack_.size();
+        ::sigaltstack(&own, &outer_stack_);
+
+        const std::scoped_lock lock(mutex_);
+        if (watches_++ > 0) return;
+        struct sigaction action{};
+        action.sa_sigaction = on_signal;
+        action.sa_flags = SA_ONSTACK | SA_SIGINFO;
+        for (std::size_t i = 0; i < fatal.size(); ++i) ::sigaction(fatal[i], &action, &outer_[i]);
+#ifdef __ELF__
+
+        if (__sanitizer_set_death_callback != nullptr) __sanitizer_set_death_callback(tell);
+#endif
+    }
+    crash_watch(const crash_watch&) = delete;
+    crash_watch& operator=(const crash_watch&) = delete;
+    ~crash_watch() {
+        current_ = nullptr;
+        ::sigaltstack(&outer_stack_, nullptr);
+        const std::scoped_lock lock(mutex_);
+        if (--watches_ == 0) restore_handlers();
+    }
+
+private:
+    static void tell() {
+        const crash_watch* const watch = std::exchange(current_, nullptr);
+        if (watch == nullptr) return;
+        [[maybe_unused]] const auto written =
+            ::write(STDERR_FILENO, watch->text_.data(), watch->text_.size());
+    }
+    static void restore_handlers() {
+        for (std::size_t i = 0; i < fatal.size(); ++i) ::sigaction(fatal[i], &outer_[i], nullptr);
+    }
+    static void on_signal(int number, siginfo_t* info, void*  ) {
+        tell();
+        restore_handlers();
+
+        if (number != SIGSEGV || info->si_code != SEGV_MAPERR) ::raise(number);
+    }
+
+    static constexpr std::array fatal{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV};
+    static inline std::mutex mutex_;
+    static inline int watches_ = 0;
+    static inline struct sigaction outer_[fatal.size()];
+    static inline constinit thread_local const crash_watch* current_ = nullptr;
+
+    std::string text_;
+    std::vector<char> stack_ = std::vector<char>(std::size_t{128} << 10);
+    stack_t outer_stack_{};
+};
+#endif
+
+}
+
+// <coterie/sim/detail/test_framework.hpp>
+namespace testing {
+class ScopedTrace;
+class UnitTest;
+}
+
+namespace Catch {
+class ScopedMessage;
+struct MessageBuilder;
+struct ResultWas;
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+template <class Body, class Class>
+struct dependent {
+    using type = Class;
+};
+template <class Body, class Class>
+using seen_by = typename dependent<Body, Class>::type;
+
+template <class UnitTest>
+scenario_result with_google_failure(callback<scenario_result()>& run) {
+    const auto* const test = UnitTest::GetInstance()->current_test_info();
+    if (test == nullptr) return run();
+    const int first = test->result()->total_part_count();
+    scenario_result result = run();
+    for (int i = first; i < test->result()->total_part_count(); ++i) {
+        const auto& part = test->result()->GetTestPartResult(i);
+        if (!part.failed()) continue;
+        result.passed = false;
+        result.failure = "assertion in line " + std::to_string(part.line_number());
+        break;
+    }
+    return result;
+}
+
+template <class Body>
+scenario_result in_framework([[maybe_unused]] const std::string& context,
+                             [[maybe_unused]] bool is_only_thread,
+                             callback<scenario_result()> run) {
+    if constexpr (requires { sizeof(seen_by<Body, ::testing::ScopedTrace>); }) {
+        const seen_by<Body, ::testing::ScopedTrace> scope("sim::test", -1, context);
+
+        return is_only_thread ? with_google_failure<seen_by<Body, ::testing::UnitTest>>(run)
+                              : run();
+    } else if constexpr (requires { sizeof(seen_by<Body, ::Catch::ScopedMessage>); }) {
+        std::optional<seen_by<Body, ::Catch::ScopedMessage>> scope;
+        const auto add_context = [&] {
+            using builder = seen_by<Body, ::Catch::MessageBuilder>;
+            const auto kind = seen_by<Body, ::Catch::ResultWas>::Info;
+            scope.emplace(builder("INFO", {__FILE__, __LINE__}, kind) << context);
+        };
+
+        if (is_only_thread) coterie::detail::try_catch(add_context, [] {});
+        return run();
+    } else {
+        return run();
+    }
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/sort_by_time.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+inline void sort_by_time(std::vector<fault>& faults) {
+    event_queue<fault> queue;
+    for (fault& f : faults) {
+        const steady_time at(f.at);
+        queue.push(at, std::move(f));
+    }
+    for (fault& f : faults) f = queue.pop().what;
+}
+
+}
+
+// <coterie/sim/draw_script.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct fault_weights {
+    std::uint32_t partition = 4;
+    std::uint32_t cut = 2;
+    std::uint32_t hold = 1;
+    std::uint32_t bad_link = 2;
+    std::uint32_t bad_links = 2;
+
+    std::uint32_t crash = 4;
+
+    std::uint32_t pause = 2;
+
+    std::uint32_t step = 1;
+
+    std::uint32_t drift = 1;
+
+    std::uint32_t freeze = 1;
+
+    std::uint32_t disk_full = 1;
+
+    std::uint32_t disk_slow = 1;
+
+    std::uint32_t disk_failing = 1;
+};
+
+struct nemesis_profile {
+
+    std::chrono::nanoseconds duration = std::chrono::seconds(30);
+
+    std::chrono::nanoseconds calm = std::chrono::seconds(30);
+
+    std::chrono::nanoseconds between = std::chrono::seconds(1);
+
+    std::chrono::nanoseconds lasting = std::chrono::seconds(2);
+    fault_weights weights{};
+
+    probability loss = percent(30);
+    probability duplicate = percent(10);
+    probability corrupt{};
+
+    std::chrono::nanoseconds delay = std::chrono::milliseconds(500);
+
+    std::chrono::nanoseconds step = std::chrono::seconds(2);
+    sim::drift drift = ppm(500);
+
+    std::chrono::nanoseconds sync = std::chrono::seconds(1);
+    probability disk_failing = percent(50);
+
+    bool minority_down = true;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(duration, "the whole script is drawn at once");
+        COTERIE_DETAIL_REFUSE_OVERFLOW(calm);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(between);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(lasting);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(step);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(sync);
+        if (between.count() < 0) return "between: expected 0 or more";
+        if (lasting.count() < 0) return "lasting: expected 0 or more";
+        if (weights.drift > 0 &&
+            (drift.parts_per_billion < 0 || drift.parts_per_billion >= 500'000'000))
+            return "drift: expected 0 or more, and less than 500000 ppm";
+        return nullptr;
+    }
+};
+
+template <random_bit_generator G>
+[[nodiscard]] fault_script draw_script(const nemesis_profile& profile,
+                                       std::span<const std::string> nodes, G&& random);
+
+namespace detail {
+
+template <class G>
+class script_drawer {
+    using nanoseconds = std::chrono::nanoseconds;
+
+public:
+
+    script_drawer(const nemesis_profile& profile, std::span<const std::string> nodes, G& random,
+                  std::size_t clients = 0)
+        : profile_(profile),
+          nodes_(nodes),
+          random_(random),
+          busy_(nodes.size() - clients),
+          out_(nodes.size() - clients) {}
+
+    fault_script draw() {
+        for (nanoseconds t = pause(profile_.between); t < profile_.duration;
+             t = coterie::detail::saturating_sum(t, pause(profile_.between)))
+            draw_fault(t);
+        sort_by_time(script_.faults);
+        script_.faults.push_back({.at = whole(profile_.duration), .kind = fault_kind::calm});
+        return std::move(script_);
+    }
+
+private:
+    static nanoseconds whole(nanoseconds d) {
+        return std::max(nanoseconds(std::chrono::milliseconds(1)),
+                        nanoseconds(std::chrono::duration_cast<std::chrono::milliseconds>(d)));
+    }
+    nanoseconds pause(nanoseconds mean) { return whole(draw_exponential(random_, mean)); }
+    nanoseconds up_to(nanoseconds most) {
+        return whole(nanoseconds(
+            uniform_between(random_, std::int64_t{0},
+                            static_cast<std::int64_t>(std::max(most, nanoseconds(0)).count()))));
+    }
+
+    probability up_to(probability most) {
+        const std::uint32_t steps = most.per_million / 1'000;
+        return {steps == 0 ? most.per_million
+                           : uniform_between(random_, std::uint32_t{1}, steps) * 1'000};
+    }
+    bool coin() { return uniform_below(random_, 2) == 0; }
+
+    void draw_fault(nanoseconds t) {
+        const fault_weights& w = profile_.weights;
+        const std::pair<std::uint32_t, void (script_drawer::*)(nanoseconds, nanoseconds)> kinds[] =
+            {
+                {w.partition, &script_drawer::draw_partition},
+                {w.cut, &script_drawer::draw_cut},
+                {w.hold, &script_drawer::draw_hold},
+                {w.bad_link, &script_drawer::draw_bad_link},
+                {w.bad_links, &script_drawer::draw_bad_links},
+                {w.crash, &script_drawer::draw_crash},
+                {w.pause, &script_drawer::draw_pause},
+                {w.step, &script_drawer::draw_step},
+                {w.drift, &script_drawer::draw_drift},
+                {w.freeze, &script_drawer::draw_freeze},
+                {w.disk_full, &script_drawer::draw_full},
+                {w.disk_slow, &script_drawer::draw_slow},
+                {w.disk_failing, &script_drawer::draw_failing},
+            };
+        std::uint64_t sum = 0;
+        for (const auto& kind : kinds) sum += kind.first;
+        if (sum == 0) return;
+        std::uint64_t choice = uniform_below(random_, sum);
+        const nanoseconds end = coterie::detail::saturating_sum(t, pause(profile_.lasting));
+        for (const auto& [weight, draw_kind] : kinds) {
+            if (choice < weight) return (this->*draw_kind)(t, end);
+            choice -= weight;
+        }
+    }
+
+    void add(fault f) { script_.faults.push_back(std::move(f)); }
+
+    void add_end(fault f) {
+        if (f.at < profile_.duration) add(std::move(f));
+    }
+
+    std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
+        if (busy_.empty()) return {};
+        const std::size_t node = coterie::detail::index_below(random_, busy_.size());
+        if (busy_[node] > t) return {};
+        busy_[node] = end;
+        return node;
+    }
+
+    std::optional<std::size_t> claim_out(nanoseconds t, nanoseconds end) {
+        const auto out = static_cast<std::size_t>(
+            std::count_if(out_.begin(), out_.end(), [&](nanoseconds until) { return until > t; }));
+        if (profile_.minority_down && (out + 1) * 2 >= out_.size()) return {};
+        const auto node = claim(t, end);
+        if (node) out_[*node] = end;
+        return node;
+    }
+    bool claim(nanoseconds& busy, nanoseconds t, nanoseconds end) {
+        if (nodes_.size() < 2 || busy > t) return false;
+        busy = end;
+        return true;
+    }
+
+    void draw_partition(nanoseconds t, nanoseconds end) {
+        if (!claim(network_busy_, t, end)) return;
+        std::vector<std::string> order(nodes_.begin(), nodes_.end());
+        for (std::size_t i = order.size(); i > 1; --i)
+            std::swap(order[i - 1], order[coterie::detail::index_below(random_, i)]);
+        const auto middle = order.begin() + static_cast<std::ptrdiff_t>(
+                                                1 + uniform_below(random_, order.size() - 1));
+        std::sort(order.begin(), middle);
+        std::sort(middle, order.end());
+        add({.at = t,
+             .kind = fault_kind::partition,
+             .groups = {{order.begin(), middle}, {middle, order.end()}}});
+        add_end({.at = end, .kind = fault_kind::heal});
+    }
+
+    fault on_some_link(nanoseconds t, fault_kind kind) {
+        const std::size_t from = coterie::detail::index_below(random_, nodes_.size());
+        const std::size_t to =
+            (from + 1 + coterie::detail::index_below(random_, nodes_.size() - 1)) % nodes_.size();
+        return {.at = t, .kind = kind, .node = nodes_[from], .to = nodes_[to]};
+    }
+    void draw_closed_link(nanoseconds t, nanoseconds end, fault_kind kind) {
+        if (!claim(network_busy_, t, end)) return;
+        fault closed = on_some_link(t, kind);
+        add(closed);
+        closed.at = end;
+        closed.kind = fault_kind::release;
+        add_end(std::move(closed));
+    }
+    void draw_cut(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::cut); }
+    void draw_hold(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::hold); }
+
+    link_change draw_change() {
+        link_change c;
+        if (coin()) c.loss = up_to(profile_.loss);
+        if (coin()) c.duplicate = up_to(profile_.duplicate);
+        if (coin() && profile_.corrupt.per_million > 0) c.corrupt = up_to(profile_.corrupt);
+        if (coin() || c == link_change{}) {
+            const nanoseconds high = up_to(profile_.delay);
+            c.delay = delay_range{std::min(up_to(high), high), high};
+        }
+        return c;
+    }
+    void draw_bad_link(nanoseconds t, nanoseconds end) {
+        if (!claim(links_busy_, t, end)) return;
+        fault bad = on_some_link(t, fault_kind::link);
+        fault well = bad;
+        bad.change = draw_change();
+        add(std::move(bad));
+        well.at = end;
+        well.kind = fault_kind::link_well;
+        add_end(std::move(well));
+    }
+    void draw_bad_links(nanoseconds t, nanoseconds end) {
+        if (!claim(links_busy_, t, end)) return;
+        add({.at = t, .kind = fault_kind::links, .change = draw_change()});
+        add_end({.at = end, .kind = fault_kind::links_well});
+    }
+
+    void draw_crash(nanoseconds t, nanoseconds end) {
+        const auto node = claim_out(t, end);
+        if (!node) return;
+        add({.at = t, .kind = fault_kind::crash, .node = nodes_[*node]});
+        add_end({.at = end, .kind = fault_kind::restart, .node = nodes_[*node]});
+    }
+    void draw_pause(nanoseconds t, nanoseconds end) {
+        if (const auto node = claim_out(t, end))
+            add({.at = t, .kind = fault_kind::pause, .node = nodes_[*node], .amount = end - t});
+    }
+    void draw_step(nanoseconds t, nanoseconds  ) {
+        const auto node = claim(t, t);
+        if (!node) return;
+        const nanoseconds by = up_to(profile_.step);
+        add({.at = t,
+             .kind = fault_kind::step,
+             .node = nodes_[*node],
+             .amount = coin() ? by : -by});
+    }
+    void draw_drift(nanoseconds t, nanoseconds end) {
+        const auto node = claim(t, end);
+        if (!node) return;
+        const std::int64_t most = profile_.drift.parts_per_billion / 1'000;
+        add({.at = t,
+             .kind = fault_kind::drift,
+             .node = nodes_[*node],
+             .rate = ppm(uniform_between(random_, -most, most))});
+        add_end({.at = end, .kind = fault_kind::drift, .node = nodes_[*node]});
+    }
+    void draw_freeze(nanoseconds t, nanoseconds end) {
+        if (const auto node = claim_out(t, end))
+            add({.at = t, .kind = fault_kind::freeze, .node = nodes_[*node], .amount = end - t});
+    }
+    void draw_bad_disk(nanoseconds t, nanoseconds end, fault bad) {
+        const auto node = claim(t, end);
+        if (!node) return;
+        bad.at = t;
+        bad.node = nodes_[*node];
+        add(std::move(bad));
+        add_end({.at = end, .kind = fault_kind::disk_well, .node = nodes_[*node]});
+    }
+    void draw_full(nanoseconds t, nanoseconds end) {
+        draw_bad_disk(t, end, {.kind = fault_kind::disk_full});
+    }
+    void draw_slow(nanoseconds t, nanoseconds end) {
+        const nanoseconds high = up_to(profile_.sync);
+        draw_bad_disk(t, end, {.kind = fault_kind::disk_slow, .sync = {whole(high / 2), high}});
+    }
+    void draw_failing(nanoseconds t, nanoseconds end) {
+        draw_bad_disk(t, end,
+                      {.kind = fault_kind::disk_failing, .failing = up_to(profile_.disk_failing)});
+    }
+
+    const nemesis_profile& profile_;
+    std::span<const std::string> nodes_;
+    G& random_;
+    fault_script script_;
+
+    std::vector<nanoseconds> busy_;
+    nanoseconds network_busy_{};
+    nanoseconds links_busy_{};
+
+    std::vector<nanoseconds> out_;
+};
+
+inline void warn_of_no_crashes() {
+    [[maybe_unused]] static const int once = std::fputs(
+        "draw_script draws no crash for one or two nodes: set minority_down to false\n", stderr);
+}
+
+}
+
+template <random_bit_generator G>
+fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
+                         G&& random) {
+    COTERIE_DETAIL_REQUIRE_VALID(profile);
+    if (profile.minority_down && profile.weights.crash > 0 && nodes.size() < 3)
+        detail::warn_of_no_crashes();
+    return detail::script_drawer(profile, nodes, random).draw();
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/test_schedule.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+inline std::vector<std::string> client_names(std::size_t count) {
+    std::vector<std::string> names;
+    for (std::size_t i = 1; i <= count; ++i) names.push_back('c' + std::to_string(i));
+    return names;
+}
+
+inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t count,
+                                                                  std::chrono::nanoseconds duration,
+                                                                  rng random) {
+    std::vector<std::chrono::nanoseconds> times;
+    while (times.size() < count) {
+        std::chrono::nanoseconds at(uniform_between(random, std::int64_t{0}, duration.count() - 1));
+        if (bernoulli(random, 0.5)) at = std::chrono::floor<std::chrono::seconds>(at);
+        times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
+    }
+    std::sort(times.begin(), times.end());
+    return times;
+}
+
+inline std::chrono::nanoseconds pull_to_second(std::chrono::nanoseconds at) {
+    const auto whole = std::chrono::floor<std::chrono::seconds>(at);
+    const std::int64_t thousandths = (at - whole) / std::chrono::milliseconds(1);
+    const std::int64_t millionths = thousandths * thousandths;
+    return whole + std::chrono::microseconds(millionths * millionths / 1'000'000);
+}
+
+inline fault_script draw_test_faults(nemesis_profile profile, trace::node_id nodes,
+                                     std::size_t clients, std::uint64_t seed) {
+
+    constexpr int paces[] = {16, 1, 4};
+    profile.between /= paces[seed % 3];
+    profile.lasting /= paces[seed % 3];
+    if (nodes < 3) profile.minority_down = false;
+
+    std::vector<std::string> names = node_names(nodes);
+    for (const std::string& name : client_names(clients)) names.push_back(name);
+    rng random(seed, "faults");
+    fault_script script = script_drawer(profile, names, random, clients).draw();
+    for (fault& f : script.faults) {
+        if (f.kind == fault_kind::calm) continue;
+        if (f.kind == fault_kind::pause || f.kind == fault_kind::freeze) {
+
+            f.amount = std::max<std::chrono::nanoseconds>(
+                pull_to_second(f.at + f.amount) - pull_to_second(f.at),
+                std::chrono::microseconds(1));
+        }
+        f.at = pull_to_second(f.at);
+    }
+    return script;
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+#include <mutex>
+#include <thread>
+
+// <coterie/sim/shrink.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct shrink_options {
+
+    std::uint64_t max_runs = 1'000;
+
+    trace::node_id min_nodes = 1;
+
+    std::uint64_t min_operations = 0;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+struct shrunk_failure {
+    scenario_setup setup;
+    scenario_result result;
+
+    std::uint64_t runs = 0;
+
+    bool is_minimal = false;
+};
+
+template <scenario S>
+[[nodiscard]] shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
+                                    const shrink_options& options = {});
+
+namespace detail {
+
+inline bool is_calm(const fault& f) { return f.kind == fault_kind::calm; }
+
+inline std::size_t count_faults(const fault_script& script) {
+    const auto calms = std::count_if(script.faults.begin(), script.faults.end(), is_calm);
+    return script.faults.size() - static_cast<std::size_t>(calms);
+}
+
+template <class S>
+class shrinker {
+public:
+    shrinker(const S& s, shrunk_failure& best, const shrink_options& options)
+        : scenario_(s), best_(best), options_(options), way_(best.result) {}
+
+    void run() {
+        bool better = true;
+        while (better && !is_spent()) {
+            better = drop_faults();
+            better |= lower_nodes();
+            better |= lower_operations();
+            for (std::size_t i = 0; i < best_.setup.faults.faults.size(); ++i)
+                better |= simplify(i);
+        }
+        best_.is_minimal = !is_spent();
+    }
+
+private:
+    using faults = std::vector<fault>;
+
+    [[nodiscard]] bool is_spent() const { return best_.runs >= options_.max_runs; }
+
+    bool accept(scenario_setup candidate) {
+        if (is_spent()) return false;
+        ++best_.runs;
+        scenario_result result = guarded_run([&] { return scenario_.run(candidate, nullptr); });
+        if (!same_failure(result, way_)) return false;
+        best_.setup = std::move(candidate);
+        best_.result = std::move(result);
+        return true;
+    }
+
+    bool accept_faults(faults f) {
+        scenario_setup candidate = best_.setup;
+        candidate.faults.faults = std::move(f);
+        return accept(std::move(candidate));
+    }
+
+    bool drop_faults() {
+        bool better = false;
+        std::size_t parts = 1;
+        while (count_faults(best_.setup.faults) > 0 && !is_spent()) {
+            const std::size_t count = count_faults(best_.setup.faults);
+            parts = std::min(parts, count);
+            if (drop_one_of(parts)) {
+                better = true;
+                parts = std::max<std::size_t>(parts - 1, 1);
+            } else if (parts == count) {
+                break;
+            } else {
+                parts *= 2;
+            }
+        }
+        return better;
+    }
+
+    bool drop_one_of(std::size_t parts) {
+        const std::size_t count = count_faults(best_.setup.faults);
+        for (std::size_t part = 0; part < parts; ++part) {
+            const std::size_t begin = part * count / parts;
+            const std::size_t end = (part + 1) * count / parts;
+            faults rest;
+            std::size_t position = 0;
+            for (const fault& f : best_.setup.faults.faults) {
+                if (is_calm(f) || position < begin || position >= end) rest.push_back(f);
+                if (!is_calm(f)) ++position;
+            }
+            if (accept_faults(std::move(rest))) return true;
+        }
+        return false;
+    }
+
+    template <class T, class TryValue>
+    static bool lower(T value, T low, TryValue try_value) {
+        bool better = false;
+        for (T step = value - low; step > T(0);) {
+            if (try_value(static_cast<T>(value - step))) {
+                better = true;
+                value = static_cast<T>(value - step);
+                step = value - low;
+            } else {
+                step = static_cast<T>(step / 2);
+            }
+        }
+        return better;
+    }
+
+    bool lower_nodes() {
+        if (best_.setup.nodes <= options_.min_nodes) return false;
+        return lower(best_.setup.nodes, options_.min_nodes, [&](trace::node_id nodes) {
+            scenario_setup candidate = best_.setup;
+            candidate.nodes = nodes;
+            return accept(std::move(candidate));
+        });
+    }
+
+    bool lower_operations() {
+        if (best_.setup.operations <= options_.min_operations) return false;
+        return lower(best_.setup.operations, options_.min_operations,
+                     [&](std::uint64_t operations) {
+                         scenario_setup candidate = best_.setup;
+                         candidate.operations = operations;
+                         return accept(std::move(candidate));
+                     });
+    }
+
+    template <class Change>
+    bool try_change(std::size_t i, Change change) {
+        faults candidate = best_.setup.faults.faults;
+        change(candidate[i]);
+        if (candidate[i] == best_.setup.faults.faults[i]) return false;
+        return accept_faults(std::move(candidate));
+    }
+
+    bool simplify(std::size_t i) {
+        if (is_calm(best_.setup.faults.faults[i])) return false;
+        bool better = move_earlier(i);
+        better |= round_time(i);
+        better |= drop_trouble(i, &link_change::loss);
+        better |= drop_trouble(i, &link_change::delay);
+        better |= drop_trouble(i, &link_change::duplicate);
+        better |= drop_trouble(i, &link_change::corrupt);
+        better |= drop_trouble(i, &link_change::bytes_per_second);
+        if (const auto amount = best_.setup.faults.faults[i].amount; amount.count() > 0) {
+            constexpr std::chrono::nanoseconds least = std::chrono::milliseconds(1);
+            const auto steps = amount / least;
+            better |= lower(steps, decltype(steps){1}, [&](auto n) {
+                return try_change(i, [&](fault& f) { f.amount = n * least; });
+            });
+        }
+        return better;
+    }
+
+    template <class Trouble>
+    bool drop_trouble(std::size_t i, Trouble link_change::* trouble) {
+        link_change rest = best_.setup.faults.faults[i].change;
+        (rest.*trouble).reset();
+        return rest != link_change{} && try_change(i, [&](fault& f) { f.change = rest; });
+    }
+
+    [[nodiscard]] std::chrono::nanoseconds calm_after(std::chrono::nanoseconds at) const {
+        auto next = std::chrono::nanoseconds::max();
+        for (const fault& f : best_.setup.faults.faults)
+            if (is_calm(f) && f.at >= at) next = std::min(next, f.at);
+        return next;
+    }
+
+    bool move_earlier(std::size_t i) {
+        const faults before = best_.setup.faults.faults;
+        const std::chrono::nanoseconds from = before[i].at;
+        const std::chrono::nanoseconds calm = calm_after(from);
+        std::chrono::nanoseconds gap = from;
+        for (const fault& f : before) {
+
+            if (is_calm(f) && f.at < from) return false;
+            if (f.at < from) gap = std::min(gap, from - f.at);
+        }
+        const std::int64_t seconds = gap / std::chrono::seconds(1);
+        return lower(seconds, std::int64_t{0}, [&](std::int64_t left) {
+            faults moved = before;
+            for (fault& f : moved)
+                if (f.at >= from && f.at < calm) f.at -= std::chrono::seconds(seconds - left);
+            return moved != before && accept_faults(std::move(moved));
+        });
+    }
+
+    bool round_time(std::size_t i) {
+        const std::chrono::nanoseconds now = best_.setup.faults.faults[i].at;
+        for (const auto unit : {std::chrono::milliseconds(1'000), std::chrono::milliseconds(100)}) {
+            if (now % unit == std::chrono::nanoseconds(0)) return false;
+            for (const auto n : {now / unit, now / unit + 1}) {
+                if (n * unit >= calm_after(now)) continue;
+                if (try_change(i, [&](fault& f) { f.at = n * unit; })) return true;
+            }
+        }
+        return false;
+    }
+
+    const S& scenario_;
+    shrunk_failure& best_;
+    shrink_options options_;
+    scenario_result way_;
+};
+
+}
+
+template <scenario S>
+shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
+                      const shrink_options& options) {
+    COTERIE_ASSERT(!result.passed);
+    shrunk_failure best{std::move(setup), std::move(result), 0, false};
+    detail::shrinker(s, best, options).run();
+    return best;
+}
+
+}
+
+// <coterie/sim/explore.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct seed_range {
+    std::uint64_t first = 1;
+    std::uint64_t count = 100;
+};
+
+struct explore_options {
+
+    unsigned threads = 0;
+
+    std::FILE* report = stderr;
+
+    std::string replay_command{};
+    shrink_options shrink{};
+
+    trace::trace* recorder = nullptr;
+
+    std::string diagram{};
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return shrink.find_bad(); }
+};
+
+struct found_failure {
+
+    scenario_setup setup;
+    scenario_result result;
+    shrunk_failure shrunk;
+};
+
+struct exploration {
+
+    std::uint64_t runs = 0;
+
+    std::uint64_t events = 0;
+    std::uint64_t hash = 0;
+    std::optional<found_failure> failure = std::nullopt;
+};
+
+template <scenario S>
+[[nodiscard]] exploration explore(const S& s, seed_range seeds,
+                                  const explore_options& options = {});
+
+template <scenario S>
+[[nodiscard]] expected<scenario_result, script_error> replay(const S& s, std::string_view setup,
+                                                             trace::trace* recorder = nullptr) {
+    const auto parsed = parse_scenario_setup(setup);
+    if (!parsed.has_value()) return unexpected(parsed.error());
+    return s.run(*parsed, recorder);
+}
+
+struct nondeterminism {
+    scenario_result first;
+    scenario_result second;
+
+    std::optional<std::size_t> event = std::nullopt;
+    std::string first_text{};
+    std::string second_text{};
+
+    template <class Out>
+    void append_to(Out& out) const {
+        if (!event) return void(out.append("the runs differ, but not in what was traced"));
+        out.append("the runs differ from event ");
+        coterie::detail::append_decimal(out, *event);
+        out.append(" on: ");
+        out.append(first_text);
+        out.append(" / ");
+        out.append(second_text);
+    }
+};
+
+template <scenario S>
+[[nodiscard]] expected<scenario_result, nondeterminism> check_determinism(const S& s,
+                                                                          std::uint64_t seed);
+
+namespace detail {
+
+template <class S>
+class sweep {
+public:
+    sweep(const S& s, seed_range seeds, std::FILE* report)
+        : scenario_(s), seeds_(seeds), report_(report), failed_(seeds.count) {}
+
+    exploration run(unsigned threads) {
+        if (threads == 0) threads = std::thread::hardware_concurrency();
+        std::vector<std::thread> others;
+        for (unsigned i = 1; i < threads && i < seeds_.count; ++i) others.emplace_back([this] { work(false); });
+        work(report_ != nullptr);
+        for (std::thread& t : others) t.join();
+        if (told_ != began_ && !failure_)
+            std::fprintf(report_, "all %llu seeds passed\n",
+                         static_cast<unsigned long long>(seeds_.count));
+        return sum_up();
+    }
+
+private:
+    using clock = std::chrono::steady_clock;
+
+    struct outcome {
+        std::uint64_t nth;
+        std::uint64_t hash;
+        std::uint64_t events;
+    };
+
+    void work(bool tells) {
+        std::vector<outcome> done;
+        for (;;) {
+            const std::uint64_t nth = next_.fetch_add(1, std::memory_order_relaxed);
+            if (nth >= failed_.load(std::memory_order_relaxed)) break;
+            std::optional<scenario_setup> setup;
+            scenario_result result = guarded_run([&] {
+                return scenario_.run(setup.emplace(scenario_.setup(seeds_.first + nth)), nullptr);
+            });
+            done.push_back({nth, result.hash, result.events});
+            if (!result.passed) fail(nth, std::move(setup), std::move(result));
+            if (tells) tell_progress(nth + 1);
+        }
+        const std::scoped_lock lock(mutex_);
+        outcomes_.insert(outcomes_.end(), done.begin(), done.end());
+    }
+
+    void fail(std::uint64_t nth, std::optional<scenario_setup> setup, scenario_result result) {
+        const std::scoped_lock lock(mutex_);
+        if (nth >= failed_.load(std::memory_order_relaxed)) return;
+        failed_.store(nth, std::memory_order_relaxed);
+        failure_.emplace(std::move(setup), std::move(result));
+    }
+
+    void tell_progress(std::uint64_t done) {
+        const clock::time_point now = clock::now();
+        if (now - told_ < std::chrono::seconds(1)) return;
+        told_ = now;
+        const double seconds = std::chrono::duration<double>(now - began_).count();
+        std::fprintf(
+            report_, "%llu of %llu seeds, %.0f a second\n", static_cast<unsigned long long>(done),
+            static_cast<unsigned long long>(seeds_.count), static_cast<double>(done) / seconds);
+        std::fflush(report_);
+    }
+
+    exploration sum_up() {
+        exploration sum;
+        const std::uint64_t failed = failed_.load(std::memory_order_relaxed);
+        sum.runs = std::min(failed + 1, seeds_.count);
+        for (const outcome& o : outcomes_) {
+            if (o.nth > failed) continue;
+            sum.events += o.events;
+
+            sum.hash += coterie::detail::mix64(o.hash ^ coterie::detail::mix64(o.nth));
+        }
+        if (!failure_) return sum;
+        auto& [setup, result] = *failure_;
+
+        if (!setup) setup = scenario_.setup(seeds_.first + failed);
+        sum.failure = found_failure{*setup, result, {.setup = *setup, .result = result}};
+        return sum;
+    }
+
+    const S& scenario_;
+    seed_range seeds_;
+    std::FILE* report_;
+    std::atomic<std::uint64_t> next_{0};
+
+    std::atomic<std::uint64_t> failed_;
+    std::mutex mutex_;
+    std::vector<outcome> outcomes_;
+    std::optional<std::pair<std::optional<scenario_setup>, scenario_result>> failure_;
+    clock::time_point began_ = clock::now();
+    clock::time_point told_ = began_;
+};
+
+inline void append_count(std::string& out, std::uint64_t count, std::string_view what) {
+    coterie::detail::append_decimal(out, count);
+    out.append(what);
+}
+
+inline void append_things(std::string& out, std::uint64_t count, std::string_view thing) {
+    append_count(out, count, thing);
+    if (count != 1) out.push_back('s');
+}
+
+inline std::string describe_size(const scenario_setup& setup) {
+    std::string text;
+    append_things(text, setup.nodes, " node");
+    append_things(text.append(", "), setup.operations, " operation");
+    append_things(text.append(", "), count_faults(setup.faults), " fault");
+    return text;
+}
+
+inline std::string describe_found(const found_failure& f, std::string_view replay_command) {
+    std::string text = "seed ";
+    append_count(text, f.setup.seed, " fails: ");
+    text.append(f.result.failure).append("\n");
+    if (replay_command.empty()) return text;
+    text.append("to see it again: ").append(replay_command).append(" --seed ");
+    append_count(text, f.setup.seed, "\n");
+    return text;
+}
+
+inline std::string describe_shrunk(const found_failure& f) {
+    std::string text =
+        "shrunk from " + describe_size(f.setup) + " to " + describe_size(f.shrunk.setup) + ", in ";
+    append_count(text, f.shrunk.runs,
+                 f.shrunk.is_minimal ? " runs" : " runs, all that were allowed");
+    text.append(": ").append(f.shrunk.result.failure).append("\n");
+    f.shrunk.setup.append_to(text);
+    return text;
+}
+
+inline void report(std::FILE* to, const std::string& text) {
+    if (to == nullptr) return;
+    std::fwrite(text.data(), 1, text.size(), to);
+    std::fflush(to);
+}
+
+inline void find_difference(const trace::trace& a, const trace::trace& b, nondeterminism& n) {
+    const auto text = [](const trace::trace& t, std::size_t i) {
+        return i < t.size() ? std::string(t[i].text) : std::string("the end");
+    };
+    const auto same = [](const trace::trace_event& x, const trace::trace_event& y) {
+        return x.at == y.at && x.kind == y.kind && x.node == y.node && x.peer == y.peer &&
+               x.message == y.message && x.text == y.text;
+    };
+    std::size_t i = 0;
+    const std::size_t both = std::min(a.size(), b.size());
+    while (i < both && same(a[i], b[i])) ++i;
+    if (i == both && a.size() == b.size()) return;
+    n.event = i;
+    n.first_text = text(a, i);
+    n.second_text = text(b, i);
+}
+
+}
+
+template <scenario S>
+exploration explore(const S& s, seed_range seeds, const explore_options& options) {
+    exploration sum = detail::sweep(s, seeds, options.report).run(options.threads);
+    if (!sum.failure) return sum;
+    found_failure& f = *sum.failure;
+    detail::report(options.report, detail::describe_found(f, options.replay_command));
+    f.shrunk = shrink(s, f.setup, f.result, options.shrink);
+    detail::report(options.report, detail::describe_shrunk(f));
+    if (options.recorder == nullptr && options.diagram.empty()) return sum;
+    trace::trace own;
+    trace::trace& recorder = options.recorder != nullptr ? *options.recorder : own;
+    (void)detail::guarded_run([&] { return s.run(f.shrunk.setup, &recorder); });
+    if (!options.diagram.empty())
+        detail::report(options.report, detail::draw_failure(recorder, f.shrunk.result, options.diagram));
+    return sum;
+}
+
+template <scenario S>
+expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
+    constexpr trace::trace_options exact{.max_text = ~std::size_t{0}, .hashes_messages = true};
+    trace::trace traces[] = {trace::trace(exact), trace::trace(exact)};
+    nondeterminism n{.first = s.run(s.setup(seed), &traces[0]),
+                     .second = s.run(s.setup(seed), &traces[1])};
+    if (n.first == n.second && traces[0].hash() == traces[1].hash()) return n.first;
+    detail::find_difference(traces[0], traces[1], n);
+    return unexpected(std::move(n));
+}
+
+}
+#include <map>
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/detail/slot_table.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+template <class T>
+class slot_table {
+public:
+
+    std::uint32_t put(T value) {
+        if (free_.empty()) {
+            values_.push_back(std::move(value));
+            return static_cast<std::uint32_t>(values_.size() - 1);
+        }
+        const std::uint32_t slot = free_.back();
+        free_.pop_back();
+        values_[slot] = std::move(value);
+        return slot;
+    }
+
+    T take(std::uint32_t slot) {
+        free_.push_back(slot);
+        return std::move(values_[slot]);
+    }
+
+    [[nodiscard]] T& operator[](std::uint32_t slot) noexcept { return values_[slot]; }
+    [[nodiscard]] const T& operator[](std::uint32_t slot) const noexcept { return values_[slot]; }
+
+    [[nodiscard]] std::size_t bound() const noexcept { return values_.size(); }
+
+    [[nodiscard]] std::size_t size() const noexcept { return values_.size() - free_.size(); }
+
+private:
+    std::vector<T> values_;
+    std::vector<std::uint32_t> free_;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/detail/type_tag.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+struct type_tag {
+    const char* name;
+};
+
+template <class T>
+inline constexpr type_tag tag_of{text_with_name_of<T>()};
+
+[[nodiscard]] inline bool is_same_type(const type_tag& a, const type_tag& b) noexcept {
+    return &a == &b || std::strcmp(a.name, b.name) == 0;
+}
+
+template <class T>
+[[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
+    return is_same_type(tag, tag_of<T>);
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+#include <map>
+
+// <coterie/sim/disk.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
+using coterie::describe;
+
+struct disk_profile {
+
+    static constexpr std::uint64_t unlimited = ~std::uint64_t{0};
+
+    latency sync = latency::uniform(std::chrono::microseconds(100), std::chrono::milliseconds(2));
+
+    std::uint64_t capacity = unlimited;
+
+    double failure = 0;
+
+    double survival = 0.3;
+
+    double tearing = 0.3;
+
+    double reordering = 0;
+
+    friend constexpr bool operator==(const disk_profile&, const disk_profile&) = default;
+};
+
+class disk {
+public:
+    using bytes = std::vector<std::byte>;
+
+    explicit disk(rng random) noexcept;
+
+    void set_profile(const disk_profile& profile) { profile_ = profile; }
+    [[nodiscard]] const disk_profile& profile() const noexcept { return profile_; }
+
+    expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
+
+    expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
+
+    [[nodiscard]] bytes read(std::string_view file) const;
+
+    expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
+                                          std::span<std::byte> into) const;
+
+    expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
+
+    expected<void, file_errc> remove(std::string_view file);
+
+    expected<void, file_errc> rename(std::string_view from, std::string_view to);
+
+    expected<void, file_errc> sync(std::string_view file);
+
+    expected<void, file_errc> sync_directory(std::string_view directory);
+
+    expected<void, file_errc> take_directory(std::string_view) { return {}; }
+
+    [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
+        std::string_view directory) const;
+
+    [[nodiscard]] std::uint64_t position(std::string_view file) const;
+
+    expected<void, file_errc> sync_now(std::string_view file,
+                                       std::uint64_t up_to = ~std::uint64_t{0});
+
+    [[nodiscard]] std::chrono::nanoseconds draw_sync_time() { return profile_.sync.draw(random_); }
+
+    void crash();
+
+    void corrupt(std::string_view path);
+
+    void misdirect(std::string_view path);
+
+    void wipe() noexcept;
+
+    [[nodiscard]] std::uint64_t size() const noexcept;
+
+    [[nodiscard]] std::vector<std::string> files() const;
+
+private:
+
+    using file_id = std::uint64_t;
+    using name_table = std::map<std::string, file_id, std::less<>>;
+
+    struct write {
+        std::uint64_t time;
+        std::uint64_t offset;
+        bytes data;
+        bool cuts;
+    };
+    struct content {
+        bytes seen;
+        bytes durable;
+        std::vector<write> unsynced;
+        std::uint64_t changed = 0;
+    };
+
+    struct renaming {
+        std::uint64_t time;
+        std::string name;
+        file_id file;
+        std::string gone;
+    };
+
+    [[nodiscard]] bool fails() {
+        return profile_.failure > 0 && bernoulli(random_, profile_.failure);
+    }
+    [[nodiscard]] bool has_room(std::uint64_t more) const noexcept;
+    [[nodiscard]] const content* find(std::string_view file) const;
+    [[nodiscard]] content* find(std::string_view file) {
+        return const_cast<content*>(std::as_const(*this).find(file));
+    }
+    file_id make(std::string_view file);
+    void change_names(std::string_view name, file_id file, std::string_view gone);
+    template <class Affected>
+    void make_names_durable(Affected affected);
+    void write_out(content& c, std::uint64_t up_to, double survival);
+    void forget_nameless();
+    void crash(content& c);
+    [[nodiscard]] content* draw_durable(std::string_view path);
+    static void apply(name_table& names, const renaming& r);
+    static void apply(bytes& content, const write& w);
+
+    rng random_;
+    disk_profile profile_;
+    std::map<file_id, content> contents_;
+    name_table names_;
+    name_table durable_names_;
+    std::vector<renaming> renamings_;
+    file_id last_file_ = 0;
+
+    std::uint64_t time_ = 0;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool disk::has_room(std::uint64_t more) const noexcept {
+    const std::uint64_t capacity = profile_.capacity;
+    if (capacity == disk_profile::unlimited) return true;
+    return more <= capacity && size() <= capacity - more;
+}
+
+COTERIE_DETAIL_DECL const disk::content* disk::find(std::string_view file) const {
+    const auto found = names_.find(file);
+    return found == names_.end() ? nullptr : &contents_.at(found->second);
+}
+
+COTERIE_DETAIL_DECL disk::file_id disk::make(std::string_view file) {
+    const file_id id = ++last_file_;
+    contents_[id].changed = time_;
+    change_names(file, id, {});
+    return id;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::append(std::string_view file,
+                                                           std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
+    ++time_;
+    content* const found = find(file);
+    content& c = found != nullptr ? *found : contents_.at(make(file));
+    c.unsynced.push_back({time_, c.seen.size(), bytes(data.begin(), data.end()), false});
+    c.seen.insert(c.seen.end(), data.data(), data.data() + data.size());
+    c.changed = time_;
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::replace(std::string_view file,
+                                                            std::span<const std::byte> data) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (!has_room(data.size())) return unexpected(file_errc::no_space);
+    ++time_;
+    content& c = contents_.at(make(file));
+    c.seen.assign(data.begin(), data.end());
+    c.durable = c.seen;
+    forget_nameless();
+    return {};
+}
+
+COTERIE_DETAIL_DECL disk::bytes disk::read(std::string_view file) const {
+    const content* const c = find(file);
+    return c == nullptr ? bytes{} : c->seen;
+}
+
+COTERIE_DETAIL_DECL expected<std::size_t, file_errc> disk::read(std::string_view file,
+                                                                std::uint64_t offset,
+                                                                std::span<std::byte> into) const {
+    const content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    if (offset >= c->seen.size()) return 0;
+    const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
+    const std::size_t size = std::min(from.size(), into.size());
+    std::copy_n(from.begin(), size, into.begin());
+    return size;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::truncate(std::string_view file,
+                                                             std::uint64_t size) {
+    if (fails()) return unexpected(file_errc::io_error);
+    content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    if (size >= c->seen.size()) return {};
+    c->unsynced.push_back({++time_, size, {}, true});
+    apply(c->seen, c->unsynced.back());
+    c->changed = time_;
+    return {};
+}
+
+COTERIE_DETAIL_DECL void disk::apply(bytes& content, const write& w) {
+    const auto offset = static_cast<std::size_t>(w.offset);
+    if (w.cuts && content.size() > offset) content.resize(offset);
+    if (w.data.empty()) return;
+    if (content.size() < offset + w.data.size()) content.resize(offset + w.data.size());
+    std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
+}
+
+COTERIE_DETAIL_DECL void disk::apply(name_table& names, const renaming& r) {
+    if (!r.gone.empty()) names.erase(r.gone);
+    if (r.file != 0) names[r.name] = r.file;
+}
+
+COTERIE_DETAIL_DECL void disk::change_names(std::string_view name, file_id file,
+                                            std::string_view gone) {
+    renamings_.push_back({time_, std::string(name), file, std::string(gone)});
+    apply(names_, renamings_.back());
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::remove(std::string_view file) {
+    if (fails()) return unexpected(file_errc::io_error);
+    if (find(file) == nullptr) return unexpected(file_errc::not_found);
+    ++time_;
+    change_names({}, 0, file);
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from,
+                                                           std::string_view to) {
+    if (fails()) return unexpected(file_errc::io_error);
+    const auto found = names_.find(from);
+    if (found == names_.end()) return unexpected(file_errc::not_found);
+    ++time_;
+    contents_.at(found->second).changed = time_;
+    change_names(to, found->second, from);
+    return {};
+}
+
+template <class Affected>
+void disk::make_names_durable(Affected affected) {
+    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
+        const bool now = affected(r);
+        if (now) apply(durable_names_, r);
+        return now;
+    });
+    renamings_.erase(done, renamings_.end());
+    forget_nameless();
+}
+
+COTERIE_DETAIL_DECL void disk::forget_nameless() {
+
+    const std::size_t named_at_most = names_.size() + durable_names_.size() + renamings_.size();
+    if (contents_.size() <= 2 * named_at_most) return;
+    std::vector<file_id> named;
+    for (const auto& [name, id] : names_) named.push_back(id);
+    for (const auto& [name, id] : durable_names_) named.push_back(id);
+    for (const renaming& r : renamings_) named.push_back(r.file);
+    std::sort(named.data(), named.data() + named.size());
+    std::erase_if(contents_, [&](const auto& c) {
+        return !std::binary_search(named.begin(), named.end(), c.first);
+    });
+}
+
+COTERIE_DETAIL_DECL expected<std::vector<file_entry>, file_errc> disk::list(
+    std::string_view directory) const {
+    std::vector<file_entry> found;
+    const std::string prefix = std::string(directory) + '/';
+    for (auto f = names_.lower_bound(prefix); f != names_.end() && f->first.starts_with(prefix);
+         ++f) {
+        std::string name = f->first.substr(prefix.size());
+        if (name.find('/') == std::string::npos)
+            found.push_back({std::move(name), contents_.at(f->second).seen.size()});
+    }
+    return found;
+}
+
+COTERIE_DETAIL_DECL void disk::write_out(content& c, std::uint64_t up_to, double survival) {
+    auto next = c.unsynced.begin();
+    for (; next != c.unsynced.end() && next->time <= up_to; ++next)
+        if (survival == 1 || bernoulli(random_, survival)) apply(c.durable, *next);
+    c.unsynced.erase(c.unsynced.begin(), next);
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync(std::string_view file) {
+    content* const c = find(file);
+    if (c == nullptr) return unexpected(file_errc::not_found);
+    const bool failed = fails();
+    write_out(*c, time_, failed ? profile_.survival : 1);
+    if (failed) return unexpected(file_errc::io_error);
+    return {};
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_directory(std::string_view directory) {
+    if (fails()) return unexpected(file_errc::io_error);
+    const auto is_here = [directory](std::string_view name) {
+        const std::size_t slash = name.rfind('/');
+        return slash != std::string_view::npos && name.substr(0, slash) == directory;
+    };
+    make_names_durable([&](const renaming& r) { return is_here(r.name) || is_here(r.gone); });
+    return {};
+}
+
+COTERIE_DETAIL_DECL std::uint64_t disk::position(std::string_view file) const {
+    const content* const c = find(file);
+    return c == nullptr ? 0 : c->changed;
+}
+
+COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_now(std::string_view file,
+                                                             std::uint64_t up_to) {
+    const bool failed = fails();
+    if (!failed)
+        make_names_durable([&](const renaming& r) {
+            return r.time <= up_to && (r.name == file || r.gone == file);
+        });
+
+    const auto found = durable_names_.find(file);
+    if (found != durable_names_.end())
+        write_out(contents_.at(found->second), up_to, failed ? profile_.survival : 1);
+    if (failed) return unexpected(file_errc::io_error);
+    return {};
+}
+
+COTERIE_DETAIL_DECL void disk::crash() {
+    for (const renaming& r : renamings_)
+        if (bernoulli(random_, profile_.survival)) apply(durable_names_, r);
+    renamings_.clear();
+    names_ = durable_names_;
+    for (const auto& [name, id] : names_) crash(contents_.at(id));
+    forget_nameless();
+}
+
+COTERIE_DETAIL_DECL void disk::crash(content& c) {
+    const auto is_reordered = [this] {
+        return profile_.reordering > 0 && bernoulli(random_, profile_.reordering);
+    };
+    for (write& w : c.unsynced) {
+        if (bernoulli(random_, profile_.survival)) {
+            apply(c.durable, w);
+            continue;
+        }
+        if (!w.data.empty() && bernoulli(random_, profile_.tearing)) {
+            w.data.resize(static_cast<std::size_t>(uniform_below(random_, w.data.size())));
+            if (!w.data.empty() && is_reordered()) {
+                const std::uint64_t lost = uniform_below(random_, w.data.size());
+                w.data.erase(w.data.begin(), w.data.begin() + static_cast<std::ptrdiff_t>(lost));
+                w.offset += lost;
+            }
+            apply(c.durable, w);
+        }
+        if (!is_reordered()) break;
+    }
+    c.unsynced.clear();
+    c.seen = c.durable;
+}
+
+COTERIE_DETAIL_DECL disk::content* disk::draw_durable(std::string_view path) {
+    const std::string prefix = std::string(path) + '/';
+    std::vector<content*> found;
+    for (const auto& [name, id] : durable_names_)
+        if ((name == path || name.starts_with(prefix)) && !contents_.at(id).durable.empty())
+            found.push_back(&contents_.at(id));
+    if (found.empty()) return nullptr;
+    if (found.size() == 1) return found.front();
+    return found[static_cast<std::size_t>(uniform_below(random_, found.size()))];
+}
+
+COTERIE_DETAIL_DECL void disk::corrupt(std::string_view path) {
+    content* const c = draw_durable(path);
+    if (c == nullptr) return;
+    const auto bit = static_cast<std::size_t>(uniform_below(random_, c->durable.size() * 8));
+    const std::byte flipped = std::byte{1} << (bit % 8);
+    c->durable[bit / 8] ^= flipped;
+    if (bit / 8 < c->seen.size()) c->seen[bit / 8] ^= flipped;
+}
+
+COTERIE_DETAIL_DECL void disk::misdirect(std::string_view path) {
+    content* const c = draw_durable(path);
+    if (c == nullptr || c->durable.size() < 2) return;
+    const std::size_t size = std::min<std::size_t>(512, c->durable.size() / 2);
+    const std::size_t blocks = c->durable.size() / size;
+    const std::uint64_t drawn = uniform_below(random_, blocks);
+    const auto from = static_cast<std::size_t>(drawn);
+    const auto to =
+        static_cast<std::size_t>((drawn + 1 + uniform_below(random_, blocks - 1)) % blocks);
+    for (std::size_t i = 0; i < size; ++i) {
+        const std::byte b = c->durable[from * size + i];
+        c->durable[to * size + i] = b;
+        if (to * size + i < c->seen.size()) c->seen[to * size + i] = b;
+    }
+}
+
+COTERIE_DETAIL_DECL void disk::wipe() noexcept {
+    contents_.clear();
+    names_.clear();
+    durable_names_.clear();
+    renamings_.clear();
+}
+
+COTERIE_DETAIL_DECL std::uint64_t disk::size() const noexcept {
+    std::uint64_t sum = 0;
+    for (const auto& [name, id] : names_) sum += contents_.at(id).seen.size();
+    return sum;
+}
+
+COTERIE_DETAIL_DECL std::vector<std::string> disk::files() const {
+    std::vector<std::string> names;
+    names.reserve(names_.size());
+    for (const auto& [name, id] : names_) names.push_back(name);
+    return names;
+}
+
+COTERIE_DETAIL_DECL disk::disk(rng random) noexcept : random_(random) {}
+
+#endif
+
+}
+
+// <coterie/sim/node.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+class node_environment;
+class world;
+
+struct timer_id {
+    std::uint32_t slot = ~std::uint32_t{0};
+    std::uint32_t generation = 0;
+};
+
+enum class node_state : std::uint8_t {
+    up,
+    paused,
+    suspended,
+    down
+};
+
+namespace detail {
+
+class program;
+
+}
+
+class node final : detail::event_target {
+public:
+    node(const node&) = delete;
+    node& operator=(const node&) = delete;
+    ~node();
+
+    [[nodiscard]] trace::node_id id() const noexcept { return id_; }
+    [[nodiscard]] const std::string& name() const noexcept { return name_; }
+
+    [[nodiscard]] node_state state() const noexcept { return state_; }
+
+    [[nodiscard]] std::uint64_t incarnation() const noexcept { return incarnation_; }
+
+    [[nodiscard]] steady_time now() const noexcept;
+
+    [[nodiscard]] wall_time wall_now() const noexcept;
+
+    [[nodiscard]] auto steady_clock() const noexcept;
+    [[nodiscard]] auto wall_clock() const noexcept;
+
+    [[nodiscard]] node_environment environment() noexcept;
+
+    [[nodiscard]] rng& random() noexcept { return random_; }
+    [[nodiscard]] sim::disk& disk() noexcept { return disk_; }
+    [[nodiscard]] sim::world& world() const noexcept { return *world_; }
+
+    timer_id at(steady_time when, callback<void()> f);
+
+    timer_id after(std::chrono::nanoseconds d, callback<void()> f) {
+        return at(saturating_add(now(), d), std::move(f));
+    }
+
+    void cancel(timer_id id);
+
+    [[nodiscard]] auto sleep_until(steady_time when) {
+        struct awaiter {
+            node& self;
+            steady_time when;
+            timer_id timer{};
+
+            detail::anchor in_timer{};
+
+            ~awaiter() {
+                if (in_timer) self.cancel(timer);
+            }
+            [[nodiscard]] bool await_ready() const noexcept { return when <= self.now(); }
+            void await_suspend(std::coroutine_handle<> waiting) {
+                timer = self.at(when, [waiting, me = detail::anchored(*this, in_timer)]() mutable {
+                    if (me.release() != nullptr) waiting.resume();
+                });
+            }
+            void await_resume() const noexcept {}
+        };
+        return awaiter{*this, when};
+    }
+    [[nodiscard]] auto sleep(std::chrono::nanoseconds d) {
+        return sleep_until(saturating_add(now(), d));
+    }
+
+    void sync(std::string_view file, callback<void(expected<void, file_errc>)> done);
+
+    void note(std::string_view text);
+
+    void rethrow_later(callback<void()> rethrow) { events_->pass_on(name_, std::move(rethrow)); }
+
+private:
+    friend class sim::world;
+    friend class trial;
+    template <class>
+    friend class network;
+
+    struct timer {
+        callback<void()> f;
+
+        std::uint32_t generation = 0;
+    };
+
+    node(sim::world& w, detail::world_events& events, trace::node_id id, std::string_view name,
+         const node_clock& clock, std::uint64_t seed);
+
+    template <class F>
+    void run(F&& f);
+
+    void start();
+    void crash();
+    void halt(node_state how);
+    void resume();
+    [[nodiscard]] bool is_up() const noexcept { return state_ == node_state::up && !doomed_; }
+    [[nodiscard]] bool is_alive() const noexcept { return state_ != node_state::down && !doomed_; }
+
+    void on_event(std::uint64_t token) override;
+    [[nodiscard]] bool is_set(timer_id id) const noexcept {
+        return id.slot < timers_.bound() && timers_[id.slot].generation == id.generation;
+    }
+
+    callback<void()> end(timer_id id) {
+        timers_[id.slot].generation = 0;
+        return timers_.take(id.slot).f;
+    }
+
+    void arm();
+
+    bool defer(detail::event_target& target, std::uint64_t token);
+
+    sim::world* world_;
+    detail::world_events* events_;
+    trace::node_id id_;
+    std::string name_;
+    node_clock clock_;
+    rng random_;
+    sim::disk disk_;
+    callback<detail::program*(node&)> make_program_;
+    detail::program* program_ = nullptr;
+    node_state state_ = node_state::down;
+    std::uint64_t incarnation_ = 0;
+    bool running_ = false;
+    bool doomed_ = false;
+    event_queue<timer_id> deadlines_;
+    detail::slot_table<timer> timers_;
+
+    std::uint32_t generation_ = 0;
+    std::size_t cancelled_ = 0;
+
+    std::vector<steady_time> wakes_;
+    std::vector<detail::event> deferred_;
+
+    std::vector<detail::event> unsent_;
+};
+
+namespace detail {
+
+class program {
+public:
+    virtual ~program() = default;
+    [[nodiscard]] virtual void* object() noexcept = 0;
+    [[nodiscard]] virtual const coterie::detail::type_tag& type() const noexcept = 0;
+};
+
+}
+
+inline steady_time node::now() const noexcept { return clock_.steady(events_->now()); }
+
+template <class F>
+void node::run(F&& f) {
+
+    if (running_) return void(std::forward<F>(f)());
+    running_ = true;
+    events_->run(name_, std::forward<F>(f), [this] {
+        running_ = doomed_ = false;
+        note("exception");
+        crash();
+    });
+    running_ = false;
+    if (std::exchange(doomed_, false)) crash();
+}
+
+inline auto node::steady_clock() const noexcept {
+    struct clock {
+        const node* machine;
+        [[nodiscard]] steady_time now() const noexcept { return machine->now(); }
+    };
+    return clock{this};
+}
+
+inline auto node::wall_clock() const noexcept {
+    struct clock {
+        const node* machine;
+        [[nodiscard]] wall_time now() const noexcept { return machine->wall_now(); }
+    };
+    return clock{this};
+}
+
+class node_environment {
+public:
+    using wall_clock_type = decltype(std::declval<node&>().wall_clock());
+    using result_type = std::uint64_t;
+    static constexpr bool shares_time_with_copies = true;
+
+    explicit node_environment(node& self) noexcept : self_(&self) {}
+
+    [[nodiscard]] steady_time now() const noexcept { return self_->now(); }
+    [[nodiscard]] wall_clock_type wall_clock() const noexcept { return self_->wall_clock(); }
+
+    result_type operator()() const noexcept { return self_->random()(); }
+    [[nodiscard]] static constexpr result_type min() noexcept { return rng::min(); }
+    [[nodiscard]] static constexpr result_type max() noexcept { return rng::max(); }
+    expected<void, entropy_errc> fill(std::span<std::byte> out) const noexcept {
+        return seeded_entropy(self_->random()()).fill(out);
+    }
+
+    bool sleep_for(std::chrono::nanoseconds  ) const noexcept { return false; }
+
+    template <class TimePoint>
+    bool sleep_until(TimePoint  ) const noexcept {
+        static_assert(sizeof(TimePoint) == 0,
+                      "A simulated node cannot block. Include adapt/sim_retry.hpp, and write "
+                      "co_await adapt::with_retry(self, policy, operation)");
+        return false;
+    }
+
+private:
+    node* self_;
+};
+
+inline node_environment node::environment() noexcept { return node_environment(*this); }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL node::~node() { delete program_; }
+
+COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
+    return clock_.wall(events_->now());
+}
+
+COTERIE_DETAIL_DECL void node::start() {
+    ++incarnation_;
+    state_ = node_state::up;
+    events_->tell(incarnation_ == 1 ? trace::trace_kind::start : trace::trace_kind::restart, id_,
+                  {});
+    run([&] { program_ = make_program_(*this); });
+}
+
+COTERIE_DETAIL_DECL void node::crash() {
+    if (running_) return void(doomed_ = true);
+    if (state_ == node_state::down) return;
+    state_ = node_state::down;
+    events_->tell(trace::trace_kind::crash, id_, {});
+
+    running_ = true;
+    delete std::exchange(program_, nullptr);
+    deadlines_.clear();
+    cancelled_ = 0;
+
+    std::exchange(timers_, {});
+    running_ = doomed_ = false;
+    disk_.crash();
+    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
+    for (const detail::event& e : std::exchange(deferred_, {})) e.target->on_event(e.token);
+}
+
+COTERIE_DETAIL_DECL void node::halt(node_state how) {
+    if (state_ != node_state::up) return;
+    state_ = how;
+    events_->tell(trace::trace_kind::pause, id_, how == node_state::suspended ? "suspended" : "");
+}
+
+COTERIE_DETAIL_DECL void node::resume() {
+    if (state_ == node_state::up || state_ == node_state::down) return;
+    state_ = node_state::up;
+    events_->tell(trace::trace_kind::resume, id_, {});
+
+    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
+    for (const detail::event& e : std::exchange(deferred_, {})) events_->push(events_->now(), e);
+    arm();
+}
+
+COTERIE_DETAIL_DECL timer_id node::at(steady_time when, callback<void()> f) {
+    if (!is_alive()) return {};
+    if (++generation_ == 0) ++generation_;
+    const timer_id id{timers_.put({std::move(f), generation_}), generation_};
+    deadlines_.push(when, id);
+    if (deadlines_.next_time() == when) arm();
+    return id;
+}
+
+COTERIE_DETAIL_DECL void node::cancel(timer_id id) {
+    if (id.generation == 0 || !is_set(id)) return;
+    end(id);
+    ++cancelled_;
+    if (cancelled_ < 64 || cancelled_ * 2 < deadlines_.size()) return;
+    deadlines_.erase_if([&](timer_id d) { return !is_set(d); });
+    cancelled_ = 0;
+}
+
+COTERIE_DETAIL_DECL void node::arm() {
+    if (deadlines_.empty() || state_ != node_state::up) return;
+    const steady_time due = std::max(clock_.true_time(deadlines_.next_time()), events_->now());
+    if (due == steady_time::max() || (!wakes_.empty() && wakes_.back() <= due)) return;
+    wakes_.push_back(due);
+    events_->push(due, {this, 0});
+}
+
+COTERIE_DETAIL_DECL void node::on_event(std::uint64_t) {
+    wakes_.pop_back();
+    if (state_ != node_state::up) return;
+    const steady_time local = now();
+    const std::uint32_t last = generation_;
+    while (state_ == node_state::up && !deadlines_.empty() && deadlines_.next_time() <= local) {
+
+        if (static_cast<std::int32_t>(deadlines_.next().generation - last) > 0) break;
+        const timer_id id = deadlines_.pop().what;
+        if (!is_set(id)) {
+            --cancelled_;
+            continue;
+        }
+        callback<void()> f = end(id);
+        run(f);
+    }
+    arm();
+}
+
+COTERIE_DETAIL_DECL bool node::defer(detail::event_target& target, std::uint64_t token) {
+    if (state_ == node_state::up || state_ == node_state::down) return false;
+    deferred_.push_back({&target, token});
+    return true;
+}
+
+COTERIE_DETAIL_DECL void node::sync(std::string_view file,
+                                    callback<void(expected<void, file_errc>)> done) {
+    after(disk_.draw_sync_time(),
+          [this, file = std::string(file), up_to = disk_.position(file),
+           done = std::move(done)]() mutable { done(disk_.sync_now(file, up_to)); });
+}
+
+COTERIE_DETAIL_DECL void node::note(std::string_view text) {
+    events_->tell(trace::trace_kind::note, id_, text);
+}
+
+COTERIE_DETAIL_DECL node::node(sim::world& w, detail::world_events& events, trace::node_id id,
+                               std::string_view name, const node_clock& clock, std::uint64_t seed)
+    : world_(&w),
+      events_(&events),
+      id_(id),
+      name_(name),
+      clock_(clock),
+      random_(seed, "node", id),
+      disk_(rng(seed, "disk", id)) {}
+
+#endif
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/world.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+namespace detail {
+
+class any_network;
+
+}
+
+struct world_options {
+
+    wall_time start = wall_time(std::chrono::sys_days(std::chrono::year(2026) / 1 / 1));
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+class world final : detail::event_target {
+public:
+    explicit world(std::uint64_t seed, const world_options& options = {});
+    world(const world&) = delete;
+    world& operator=(const world&) = delete;
+    ~world();
+
+    [[nodiscard]] std::uint64_t seed() const noexcept { return events_.seed(); }
+
+    [[nodiscard]] steady_time now() const noexcept { return events_.now(); }
+    [[nodiscard]] wall_time wall_now() const noexcept {
+        return wall_time(start_.time_since_epoch() + now().time_since_epoch());
+    }
+
+    [[nodiscard]] rng random(std::string_view stream, std::uint64_t index = 0) const noexcept {
+        return {seed(), stream, index};
+    }
+
+    template <class Program, class... Arguments>
+        requires std::constructible_from<Program, node&, std::remove_reference_t<Arguments>&...>
+    trace::node_id add(std::string_view name, Arguments&&... arguments);
+
+    template <std::invocable<node&> Start>
+    trace::node_id add(std::string_view name, Start start);
+
+    [[nodiscard]] trace::node_id node_count() const noexcept {
+        return static_cast<trace::node_id>(nodes_.size());
+    }
+    [[nodiscard]] node& at(trace::node_id id) {
+        COTERIE_ASSERT(id < nodes_.size());
+        return *nodes_[id];
+    }
+    [[nodiscard]] const node& at(trace::node_id id) const {
+        COTERIE_ASSERT(id < nodes_.size());
+        return *nodes_[id];
+    }
+
+    [[nodiscard]] std::optional<trace::node_id> find(std::string_view name) const noexcept;
+
+    template <class T>
+    [[nodiscard]] T* program(trace::node_id id);
+
+    template <class T, std::invocable<T&> F>
+    bool on(trace::node_id id, F&& f);
+
+    void at(steady_time when, callback<void()> f);
+    void after(std::chrono::nanoseconds d, callback<void()> f) {
+        at(saturating_add(now(), d), std::move(f));
+    }
+
+    bool step() {
+        const hash_key_scope scope(hash_key_);
+        return events_.step();
+    }
+
+    void run_until(steady_time when);
+    void run_for(std::chrono::nanoseconds d) { run_until(saturating_add(now(), d)); }
+
+    template <std::predicate Condition>
+    bool run_until(Condition condition, std::chrono::nanoseconds limit);
+
+    [[nodiscard]] std::uint64_t events() const noexcept { return events_.count(); }
+
+    void crash(trace::node_id id);
+
+    void restart(trace::node_id id);
+
+    void pause(trace::node_id id);
+
+    void suspend(trace::node_id id);
+    void resume(trace::node_id id);
+
+    void set_drift(trace::node_id id, drift error);
+
+    void step_clock(trace::node_id id, std::chrono::nanoseconds by);
+
+    void set_clock(trace::node_id id, wall_time to);
+
+    void freeze_clock(trace::node_id id);
+    void thaw_clock(trace::node_id id);
+
+    void discipline_clock(trace::node_id id, const ntp_discipline& how = {});
+
+    [[nodiscard]] sim::links& links() noexcept { return links_; }
+    [[nodiscard]] const sim::links& links() const noexcept { return links_; }
+
+    void partition(std::span<const std::vector<trace::node_id>> groups);
+    void partition(std::initializer_list<std::vector<trace::node_id>> groups) {
+        partition(std::span(groups.begin(), groups.size()));
+    }
+
+    void cut(trace::node_id from, trace::node_id to);
+
+    void hold(trace::node_id from, trace::node_id to);
+    void release(trace::node_id from, trace::node_id to);
+
+    void heal();
+
+    void record_to(trace::trace* recorder);
+    [[nodiscard]] trace::trace* recorder() const noexcept { return events_.recorder(); }
+
+    [[nodiscard]] std::uint64_t hash() const noexcept { return events_.hash(); }
+
+    void observe(std::uint64_t value) noexcept { events_.observe(value); }
+
+    void note(std::string_view text) {
+        events_.tell(trace::trace_kind::fault, trace::no_node, text);
+    }
+
+private:
+    template <class>
+    friend class network;
+
+    trace::node_id add_machine(std::string_view name,
+                               callback<detail::program*(node&)> make_program);
+    void forget(const detail::any_network& c);
+    void on_event(std::uint64_t token) override;
+    void tell_links();
+    void change_link(trace::node_id from, trace::node_id to, links::state s, std::string_view what);
+    void release_held(trace::node_id from, trace::node_id to);
+    void correct_clock(trace::node_id id, ntp_discipline how, std::uint64_t number);
+
+    wall_time start_;
+    detail::world_events events_;
+    detail::slot_table<callback<void()>> callbacks_;
+    std::vector<node*> nodes_;
+    std::vector<detail::any_network*> networks_;
+    sim::links links_;
+
+    std::vector<std::uint32_t> part_of_;
+    rng clocks_random_;
+
+    hash_key hash_key_;
+
+    std::vector<std::uint64_t> disciplines_;
+};
+
+namespace detail {
+
+class any_network : public event_target {
+public:
+
+    virtual void on_release(trace::node_id from, trace::node_id to) = 0;
+
+    virtual void on_end_of_world() noexcept = 0;
+
+protected:
+    ~any_network() = default;
+};
+
+template <class Object>
+class program_of final : public program {
+public:
+    template <class... Arguments>
+    explicit program_of(Arguments&&... arguments)
+        : object_(std::forward<Arguments>(arguments)...) {}
+    [[nodiscard]] void* object() noexcept override { return &object_; }
+    [[nodiscard]] const coterie::detail::type_tag& type() const noexcept override {
+        return coterie::detail::tag_of<Object>;
+    }
+
+private:
+    Object object_;
+};
+
+}
+
+template <class Program, class... Arguments>
+    requires std::constructible_from<Program, node&, std::remove_reference_t<Arguments>&...>
+trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
+    using kept = std::tuple<Arguments...>;
+    return add_machine(
+        name,
+        [kept =
+             kept(std::forward<Arguments>(arguments)...)](node& self) mutable -> detail::program* {
+            return std::apply(
+                [&](auto&... each) { return new detail::program_of<Program>(self, each...); },
+                kept);
+        });
+}
+
+template <std::invocable<node&> Start>
+trace::node_id world::add(std::string_view name, Start start) {
+    using result = std::invoke_result_t<Start&, node&>;
+    return add_machine(name, [start = std::move(start)](node& self) mutable -> detail::program* {
+        if constexpr (std::is_void_v<result>) {
+            start(self);
+
+            return new detail::program_of<nothing>();
+        } else {
+            return new detail::program_of<result>(start(self));
+        }
+    });
+}
+
+template <class T>
+T* world::program(trace::node_id id) {
+    detail::program* const p = at(id).program_;
+    if (p == nullptr) return nullptr;
+    COTERIE_ASSERT(coterie::detail::is_tag_of<T>(p->type()));
+    return static_cast<T*>(p->object());
+}
+
+template <class T, std::invocable<T&> F>
+bool world::on(trace::node_id id, F&& f) {
+    node& n = at(id);
+    if (!n.is_up()) return false;
+    T* const object = program<T>(id);
+    const hash_key_scope scope(hash_key_);
+    n.run([&] { std::apply(std::forward<F>(f), std::tie(*object)); });
+    return true;
+}
+
+template <std::predicate Condition>
+bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
+    const steady_time end = saturating_add(now(), limit);
+    while (!condition()) {
+        if (!events_.has_one_until(end)) {
+            events_.skip_to(end);
+            return condition();
+        }
+        step();
+    }
+    return true;
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL world::~world() {
+    for (node* n : nodes_) delete n;
+    for (detail::any_network* n : networks_) n->on_end_of_world();
+}
+
+COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
+    std::erase(networks_, &c);
+    events_.forget(c);
+    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
+    for (node* n : nodes_) {
+        std::erase_if(n->deferred_, is_its);
+        std::erase_if(n->unsent_, is_its);
+    }
+}
+
+COTERIE_DETAIL_DECL trace::node_id world::add_machine(
+    std::string_view name, callback<detail::program*(node&)> make_program) {
+    const trace::node_id id = node_count();
+    const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
+    const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
+    node* const n = new node(*this, events_, id, name, clock, seed());
+    nodes_.push_back(n);
+    disciplines_.push_back(0);
+    links_.set_node_count(node_count());
+    if (recorder() != nullptr) recorder()->name_node(id, name);
+    n->make_program_ = std::move(make_program);
+    const hash_key_scope scope(hash_key_);
+    n->start();
+    return id;
+}
+
+COTERIE_DETAIL_DECL std::optional<trace::node_id> world::find(
+    std::string_view name) const noexcept {
+    for (const node* n : nodes_)
+        if (n->name() == name) return n->id();
+    return {};
+}
+
+COTERIE_DETAIL_DECL void world::at(steady_time when, callback<void()> f) {
+    events_.push(std::max(when, now()), {this, callbacks_.put(std::move(f))});
+}
+
+COTERIE_DETAIL_DECL void world::on_event(std::uint64_t token) {
+    callback<void()> f = callbacks_.take(static_cast<std::uint32_t>(token));
+    events_.run("the simulation", f, [] {});
+}
+
+COTERIE_DETAIL_DECL void world::run_until(steady_time when) {
+    while (events_.has_one_until(when)) step();
+    events_.skip_to(std::max(now(), when));
+}
+
+COTERIE_DETAIL_DECL void world::crash(trace::node_id id) { at(id).crash(); }
+
+COTERIE_DETAIL_DECL void world::restart(trace::node_id id) {
+    node& n = at(id);
+    if (n.running_) {
+
+        n.crash();
+        return after(std::chrono::nanoseconds(0), [this, id] { restart(id); });
+    }
+    n.crash();
+    const hash_key_scope scope(hash_key_);
+    n.start();
+}
+
+COTERIE_DETAIL_DECL void world::pause(trace::node_id id) { at(id).halt(node_state::paused); }
+
+COTERIE_DETAIL_DECL void world::suspend(trace::node_id id) { at(id).halt(node_state::suspended); }
+
+COTERIE_DETAIL_DECL void world::resume(trace::node_id id) { at(id).resume(); }
+
+COTERIE_DETAIL_DECL void world::set_drift(trace::node_id id, drift error) {
+    at(id).clock_.set_drift(now(), error);
+    at(id).arm();
+}
+
+COTERIE_DETAIL_DECL void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
+    at(id).clock_.step(by);
+}
+
+COTERIE_DETAIL_DECL void world::set_clock(trace::node_id id, wall_time to) {
+    at(id).clock_.set_wall(now(), to);
+}
+
+COTERIE_DETAIL_DECL void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
+
+COTERIE_DETAIL_DECL void world::thaw_clock(trace::node_id id) {
+    at(id).clock_.unfreeze(now());
+    at(id).arm();
+}
+
+COTERIE_DETAIL_DECL void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
+    COTERIE_DETAIL_REQUIRE_VALID(how);
+    correct_clock(id, how, ++disciplines_[id]);
+}
+
+COTERIE_DETAIL_DECL void world::correct_clock(trace::node_id id, ntp_discipline how,
+                                              std::uint64_t number) {
+    if (disciplines_[id] != number) return;
+    node& n = at(id);
+    const auto bound = how.precision.count();
+    const std::chrono::nanoseconds wrong(uniform_between(clocks_random_, -bound, bound));
+    const std::chrono::nanoseconds ahead =
+        detail::clamped_sum(n.wall_now().time_since_epoch(),
+                            detail::clamped_sum(wrong, -wall_now().time_since_epoch()));
+    if (!n.clock_.frozen()) n.clock_.correct(now(), ahead, how);
+    n.arm();
+    if (how.interval == no_limit) return;
+    after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
+}
+
+COTERIE_DETAIL_DECL void world::partition(std::span<const std::vector<trace::node_id>> groups) {
+    part_of_ = links_.partition(groups);
+    std::string text = "partition";
+    for (const auto& group : groups) {
+        if (&group != groups.data()) text += " |";
+        for (const trace::node_id id : group) (text += ' ') += at(id).name();
+    }
+    events_.tell(trace::trace_kind::fault, trace::no_node, text);
+    tell_links();
+}
+
+COTERIE_DETAIL_DECL void world::change_link(trace::node_id from, trace::node_id to, links::state s,
+                                            std::string_view what) {
+    links_.set_state(from, to, s);
+    std::string text(what);
+    ((((text += ' ') += at(from).name()) += " -> ")) += at(to).name();
+    events_.tell(trace::trace_kind::fault, trace::no_node, text);
+    tell_links();
+}
+
+COTERIE_DETAIL_DECL void world::cut(trace::node_id from, trace::node_id to) {
+    change_link(from, to, links::state::cut, "cut");
+}
+
+COTERIE_DETAIL_DECL void world::hold(trace::node_id from, trace::node_id to) {
+    change_link(from, to, links::state::held, "hold");
+}
+
+COTERIE_DETAIL_DECL void world::release(trace::node_id from, trace::node_id to) {
+    change_link(from, to, links::state::open, "release");
+    release_held(from, to);
+}
+
+COTERIE_DETAIL_DECL void world::heal() {
+    links_.heal();
+    part_of_.clear();
+    events_.tell(trace::trace_kind::fault, trace::no_node, "heal");
+    tell_links();
+    for (trace::node_id from = 0; from < node_count(); ++from)
+        for (trace::node_id to = 0; to < node_count(); ++to) release_held(from, to);
+}
+
+COTERIE_DETAIL_DECL void world::release_held(trace::node_id from, trace::node_id to) {
+    for (detail::any_network* n : networks_) n->on_release(from, to);
+}
+
+COTERIE_DETAIL_DECL void world::record_to(trace::trace* recorder) {
+    events_.record_to(recorder);
+    if (recorder == nullptr) return;
+    for (const node* n : nodes_) recorder->name_node(n->id(), n->name());
+}
+
+COTERIE_DETAIL_DECL void world::tell_links() {
+    if (recorder() == nullptr) return;
+    const auto part = [&](trace::node_id id) { return id < part_of_.size() ? part_of_[id] : 0; };
+    std::vector<trace::blocked_link> blocked;
+    for (trace::node_id from = 0; from < node_count(); ++from)
+        for (trace::node_id to = 0; to < node_count(); ++to)
+            if (part(from) == part(to) && links_.state_of(from, to) == links::state::cut)
+                blocked.push_back({from, to});
+    recorder()->separate(now(), part_of_, blocked);
+}
+
+COTERIE_DETAIL_DECL world::world(std::uint64_t seed, const world_options& options)
+    : start_(options.start), events_(seed), clocks_random_(seed, "clocks") {
+    rng keys(seed, "hash key");
+    hash_key_ = {keys(), keys()};
+}
+
+#endif
+
+}
+
+// <coterie/sim/network.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+template <class Message>
+struct envelope {
+    trace::node_id from;
+    Message message;
+};
+
+template <class Message>
+class network final : detail::any_network {
+public:
+
+    static constexpr std::size_t mailbox_limit = 4096;
+
+    static constexpr std::chrono::seconds break_time{1};
+
+    explicit network(world& w, std::string_view name = "network", channel kind = channel::datagram)
+        : world_(&w), random_(w.random(name)), is_stream_(kind == channel::stream) {
+        w.networks_.push_back(this);
+    }
+    network(const network&) = delete;
+    network& operator=(const network&) = delete;
+    ~network() {
+        if (world_ != nullptr) world_->forget(*this);
+    }
+
+    void send(node& from, trace::node_id to, Message m);
+
+    void broadcast(node& from, const Message& m) {
+        for (trace::node_id to = 0; to < world_->node_count(); ++to)
+            if (to != from.id()) send(from, to, m);
+    }
+
+    void on_message(node& self, callback<void(trace::node_id, const Message&)> handler) {
+        mailbox& box = mailbox_of(self);
+        box.handler = std::move(handler);
+        while (box.handler && !box.waiting.empty()) {
+            const envelope<Message> next = std::move(box.waiting.front());
+            box.waiting.pop_front();
+            box.handler(next.from, next.message);
+        }
+    }
+
+    void on_return(node& self, callback<void(trace::node_id, const Message&)> handler) {
+        mailbox_of(self).return_handler = std::move(handler);
+    }
+
+    [[nodiscard]] std::uint64_t waiting(trace::node_id from, trace::node_id to) const {
+        const auto found = pipes_.find({from, to});
+        return found == pipes_.end() ? 0 : found->second.waiting;
+    }
+
+    [[nodiscard]] auto receive(node& self) { return receiver<false>(*this, self); }
+
+    [[nodiscard]] auto receive(node& self, std::chrono::nanoseconds timeout) {
+        return receiver<true>(*this, self, timeout);
+    }
+
+    [[nodiscard]] std::size_t in_flight() const noexcept { return flights_.size(); }
+
+private:
+    struct flight {
+        trace::node_id from;
+        trace::node_id to;
+        trace::message_number number;
+        Message message;
+
+        bool arrived = false;
+
+        bool returns = false;
+
+        bool is_unsent = false;
+    };
+
+    struct waiter {
+        virtual void take(envelope<Message> e) = 0;
+
+    protected:
+        ~waiter() = default;
+    };
+
+    struct mailbox {
+        std::uint64_t incarnation = 0;
+        callback<void(trace::node_id, const Message&)> handler;
+        callback<void(trace::node_id, const Message&)> return_handler;
+        std::deque<envelope<Message>> waiting;
+        detail::anchored<waiter> waiting_for;
+    };
+
+    struct pipe {
+        steady_time last_arrival;
+        steady_time busy_until;
+        std::uint64_t waiting = 0;
+    };
+
+    static constexpr std::chrono::milliseconds resend_time{200};
+    static constexpr int most_resends = 10;
+
+    template <bool Timed>
+    class receiver;
+
+    void on_event(std::uint64_t token) override;
+    void on_release(trace::node_id from, trace::node_id to) override;
+    void on_end_of_world() noexcept override { world_ = nullptr; }
+
+    void launch(trace::node_id from, trace::node_id to, trace::message_number number, Message m,
+                const link_profile& profile);
+    void launch_in_stream(flight f, link_profile profile);
+    void take_back(flight f);
+    bool corrupt(Message& m);
+    void hand_over(node& to, trace::node_id from, const Message& m);
+    void call(node& at, callback<void(trace::node_id, const Message&)> mailbox::* which,
+              trace::node_id peer, const Message& m);
+    void lose(flight f, std::string_view why) {
+        lose(f.from, f.to, f.number, why);
+        if (is_stream_) take_back(std::move(f));
+    }
+    void lose(trace::node_id from, trace::node_id to, trace::message_number number,
+              std::string_view why);
+    void tell(trace::trace_kind kind, trace::node_id at, trace::node_id peer,
+              trace::message_number number, const Message& m);
+    mailbox& mailbox_of(const node& self);
+    [[nodiscard]] static std::uint64_t size_of(const Message& m);
+
+    world* world_;
+    rng random_;
+    detail::slot_table<flight> flights_;
+    std::vector<std::uint32_t> held_;
+    std::vector<mailbox> mailboxes_;
+
+    std::map<std::pair<trace::node_id, trace::node_id>, pipe> pipes_;
+    bool is_stream_;
+};
+
+namespace detail {
+
+template <class Bytes, random_bit_generator G>
+void flip_bit(Bytes& bytes, G& random) {
+    if (std::size(bytes) == 0) return;
+    const auto bit = static_cast<std::size_t>(uniform_below(random, std::size(bytes) * 8));
+    auto& byte = bytes[bit / 8];
+    byte = static_cast<std::remove_reference_t<decltype(byte)>>(static_cast<unsigned char>(byte) ^
+                                                                1U << (bit % 8));
+}
+
+}
+
+template <class Message>
+void network<Message>::send(node& from, trace::node_id to, Message m) {
+    if (!from.is_alive() || to >= world_->node_count()) return;
+    if (!from.is_up()) {
+        if (is_stream_) pipes_[{from.id(), to}].waiting += size_of(m);
+        flight unsent{
+            .from = from.id(), .to = to, .number = 0, .message = std::move(m), .is_unsent = true};
+        return from.unsent_.push_back({this, flights_.put(std::move(unsent))});
+    }
+    const trace::message_number number = world_->events_.next_message();
+    if (world_->recorder() != nullptr) tell(trace::trace_kind::send, from.id(), to, number, m);
+    if (to == from.id()) {
+        static constexpr link_profile itself{.delay = latency()};
+        return launch(to, to, number, std::move(m), itself);
+    }
+    const link_profile& profile = world_->links_.profile(from.id(), to);
+    if (is_stream_) return launch_in_stream({from.id(), to, number, std::move(m)}, profile);
+    if (world_->links_.state_of(from.id(), to) == links::state::cut)
+        return lose(from.id(), to, number, "cut");
+    if (profile.loss > 0 && bernoulli(random_, profile.loss))
+        return lose(from.id(), to, number, "lost");
+    if (profile.corruption > 0 && bernoulli(random_, profile.corruption) && !corrupt(m))
+        return lose(from.id(), to, number, "corrupted");
+    if constexpr (std::copyable<Message>) {
+        if (profile.duplication > 0 && bernoulli(random_, profile.duplication))
+            launch(from.id(), to, number, m, profile);
+    }
+    launch(from.id(), to, number, std::move(m), profile);
+}
+
+template <class Message>
+void network<Message>::launch(trace::node_id from, trace::node_id to, trace::message_number number,
+                              Message m, const link_profile& profile) {
+    if (is_stream_) pipes_[{from, to}].waiting += size_of(m);
+    steady_time arrival = world_->now();
+    if (profile.bytes_per_second > 0) {
+        pipe& p = pipes_[{from, to}];
+        const double seconds =
+            static_cast<double>(size_of(m)) / static_cast<double>(profile.bytes_per_second);
+        p.busy_until = std::max(p.busy_until, arrival) +
+                       std::chrono::nanoseconds(static_cast<std::int64_t>(seconds * 1e9));
+        arrival = p.busy_until;
+    }
+    arrival = saturating_add(arrival, profile.delay.draw(random_));
+    if (profile.in_order) {
+        pipe& p = pipes_[{from, to}];
+        arrival = p.last_arrival = std::max(p.last_arrival, arrival);
+    }
+    world_->events_.push(arrival, {this, flights_.put({from, to, number, std::move(m)})});
+}
+
+template <class Message>
+void network<Message>::launch_in_stream(flight f, link_profile profile) {
+    if (world_->links_.state_of(f.from, f.to) == links::state::cut)
+        return lose(std::move(f), "cut");
+    steady_time& last = pipes_[{f.from, f.to}].last_arrival;
+    const double failure = profile.loss + profile.corruption;
+    for (int tries = 0; tries < most_resends && failure > 0 && bernoulli(random_, failure); ++tries)
+        last = saturating_add(std::max(last, world_->now()), resend_time);
+    profile.in_order = true;
+    launch(f.from, f.to, f.number, std::move(f.message), profile);
+}
+
+template <class Message>
+void network<Message>::take_back(flight f) {
+    f.returns = true;
+    world_->events_.push(world_->now() + break_time, {this, flights_.put(std::move(f))});
+}
+
+template <class Message>
+void network<Message>::on_event(std::uint64_t token) {
+    const auto slot = static_cast<std::uint32_t>(token);
+    if (flights_[slot].is_unsent) {
+
+        flight unsent = flights_.take(slot);
+        if (is_stream_) pipes_[{unsent.from, unsent.to}].waiting -= size_of(unsent.message);
+        return send(world_->at(unsent.from), unsent.to, std::move(unsent.message));
+    }
+    if (flights_[slot].returns) {
+        node& home = world_->at(flights_[slot].from);
+        if (home.defer(*this, token)) return;
+        const flight back = flights_.take(slot);
+        if (home.state() != node_state::down)
+            call(home, &mailbox::return_handler, back.to, back.message);
+        return;
+    }
+    const trace::node_id from = flights_[slot].from;
+    node& to = world_->at(flights_[slot].to);
+    const auto link = flights_[slot].arrived || from == to.id()
+                          ? links::state::open
+                          : world_->links_.state_of(from, to.id());
+    if (link == links::state::held) return held_.push_back(slot);
+    const bool is_asleep = to.state() == node_state::suspended && !is_stream_;
+    if (link == links::state::open && !is_asleep && to.defer(*this, token))
+        return void(flights_[slot].arrived = true);
+    flight arrived = flights_.take(slot);
+    if (is_stream_) pipes_[{from, to.id()}].waiting -= size_of(arrived.message);
+    if (link == links::state::cut) return lose(std::move(arrived), "cut");
+    if (to.state() == node_state::down) return lose(std::move(arrived), "down");
+    if (is_asleep) return lose(std::move(arrived), "suspended");
+    world_->observe(arrived.number << 16 ^ to.id());
+    if (world_->recorder() != nullptr)
+        tell(trace::trace_kind::receive, to.id(), from, arrived.number, arrived.message);
+    hand_over(to, from, arrived.message);
+}
+
+template <class Message>
+void network<Message>::hand_over(node& to, trace::node_id from, const Message& m) {
+    mailbox& box = mailbox_of(to);
+    if (box.handler) {
+        call(to, &mailbox::handler, from, m);
+    } else if (waiter* const first = box.waiting_for.release()) {
+        to.run([&] { first->take({from, m}); });
+    } else if (box.waiting.size() < mailbox_limit) {
+        box.waiting.push_back({from, m});
+    } else {
+        lose(from, to.id(), 0, "mailbox full");
+    }
+}
+
+template <class Message>
+void network<Message>::call(node& at,
+                            callback<void(trace::node_id, const Message&)> mailbox::* which,
+                            trace::node_id peer, const Message& m) {
+
+    callback<void(trace::node_id, const Message&)> handler = std::move(mailbox_of(at).*which);
+    if (!handler) return;
+    const std::uint64_t incarnation = at.incarnation();
+    at.run([&] { handler(peer, m); });
+    mailbox& after = mailbox_of(at);
+    if (at.incarnation() == incarnation && at.state() != node_state::down && !(after.*which))
+        after.*which = std::move(handler);
+}
+
+template <class Message>
+void network<Message>::on_release(trace::node_id from, trace::node_id to) {
+    std::erase_if(held_, [&](std::uint32_t slot) {
+        if (flights_[slot].from != from || flights_[slot].to != to) return false;
+        world_->events_.push(world_->now(), {this, slot});
+        return true;
+    });
+}
+
+template <class Message>
+bool network<Message>::corrupt(Message& m) {
+    if constexpr (detail::byte_message<Message>) {
+        detail::flip_bit(m, random_);
+        return true;
+    } else if constexpr (encodable<Message>) {
+        std::vector<std::byte> bytes = encode(m);
+        detail::flip_bit(bytes, random_);
+        auto damaged = decode<Message>(bytes);
+        if (!damaged.has_value()) return false;
+        m = *std::move(damaged);
+        return true;
+    } else {
+        return false;
+    }
+}
+
+template <class Message>
+std::uint64_t network<Message>::size_of(const Message& m) {
+    if constexpr (detail::byte_message<Message>)
+        return std::size(m);
+    else if constexpr (requires { m.wire_size(); })
+        return m.wire_size();
+    else if constexpr (encodable<Message>)
+        return encode(m).size();
+    else
+        return sizeof(Message);
+}
+
+template <class Message>
+void network<Message>::lose(trace::node_id from, trace::node_id to, trace::message_number number,
+                            std::string_view why) {
+    world_->observe(number);
+    if (world_->recorder() != nullptr)
+        world_->recorder()->record(world_->now(), trace::trace_kind::lose, from, to, number, why);
+}
+
+template <class Message>
+void network<Message>::tell(trace::trace_kind kind, trace::node_id at, trace::node_id peer,
+                            trace::message_number number, const Message& m) {
+    std::string label = detail::describe_message(m);
+    if (world_->recorder()->options().hashes_messages) label += detail::content_mark(m, label);
+    world_->recorder()->record(world_->now(), kind, at, peer, number, label);
+}
+
+template <class Message>
+auto network<Message>::mailbox_of(const node& self) -> mailbox& {
+    if (mailboxes_.size() <= self.id()) mailboxes_.resize(world_->node_count());
+    mailbox& box = mailboxes_[self.id()];
+    if (box.incarnation != self.incarnation()) {
+        box = mailbox{};
+        box.incarnation = self.incarnation();
+    }
+    return box;
+}
+
+template <class Message>
+template <bool Timed>
+class network<Message>::receiver final : waiter {
+public:
+    receiver(network& net, node& self, std::chrono::nanoseconds timeout = {})
+        : net_(net), self_(self), timeout_(timeout) {}
+    receiver(const receiver&) = delete;
+    receiver& operator=(const receiver&) = delete;
+    ~receiver() {
+        if (in_timer_) self_.cancel(timer_);
+    }
+
+    [[nodiscard]] bool await_ready() {
+        mailbox& box = net_.mailbox_of(self_);
+        if (box.waiting.empty()) return false;
+        got_.emplace(std::move(box.waiting.front()));
+        box.waiting.pop_front();
+        return true;
+    }
+    void await_suspend(std::coroutine_handle<> waiting) {
+        mailbox& box = net_.mailbox_of(self_);
+        COTERIE_ASSERT(!box.waiting_for && !box.handler);
+        box.waiting_for = detail::anchored<waiter>(*this, in_mailbox_);
+        waiting_ = waiting;
+        if constexpr (Timed)
+            timer_ = self_.after(timeout_, [me = detail::anchored(*this, in_timer_)]() mutable {
+                if (receiver* const waited = me.release()) waited->give_up();
+            });
+    }
+    auto await_resume() {
+        if constexpr (Timed)
+            return std::move(got_);
+        else
+            return *std::move(got_);
+    }
+
+private:
+    void take(envelope<Message> e) override {
+        got_.emplace(std::move(e));
+        if (in_timer_) self_.cancel(timer_);
+        waiting_.resume();
+    }
+    void give_up() {
+        in_mailbox_.release();
+        waiting_.resume();
+    }
+
+    network& net_;
+    node& self_;
+    std::chrono::nanoseconds timeout_;
+    timer_id timer_;
+    detail::anchor in_timer_;
+    detail::anchor in_mailbox_;
+    std::coroutine_handle<> waiting_;
+    std::optional<envelope<Message>> got_;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/test_options.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct test_options {
+
+    trace::node_id nodes = 3;
+
+    trace::node_id clients = 0;
+
+    std::uint64_t operations = 100;
+
+    seed_range seeds{};
+
+    nemesis_profile faults{.minority_down = false};
+
+    std::uint64_t shrink_runs = 1'000;
+
+    unsigned threads = 1;
+
+    std::chrono::nanoseconds timeout = std::chrono::minutes(1);
+
+    std::string diagram_directory = ".";
+
+    std::FILE* report = stderr;
+
+    [[nodiscard]] const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
+        if (const char* const bad = faults.find_bad()) return bad;
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(faults.calm, "the run must end");
+        if (nodes == 0) return "nodes: expected 1 or more";
+        if (seeds.count == 0) return "seeds.count: expected 1 or more";
+        if (faults.duration.count() <= 0) return "faults.duration: expected more than 0";
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        return nullptr;
+    }
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CHECK) || defined(COTERIE_WITH_SIM_TEST)
 
 // <coterie/check/history.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check {
@@ -32040,246 +38946,6 @@ private:
 
 }
 
-// <coterie/check/verdict.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-enum class answer : std::uint8_t {
-    no,
-    yes,
-    unknown,
-};
-
-[[nodiscard]] constexpr const char* describe(answer a) noexcept {
-    switch (a) {
-        case answer::no: return "no";
-        case answer::yes: return "yes";
-        case answer::unknown: return "unknown";
-    }
-    return "no answer";
-}
-
-struct verdict {
-    check::answer answer = check::answer::yes;
-
-    std::string reason;
-
-    std::vector<operation_id> offending;
-
-    explicit operator bool() const noexcept { return answer == check::answer::yes; }
-};
-
-namespace detail {
-
-inline verdict no(std::string reason, std::vector<operation_id> offending) {
-    return {answer::no, std::move(reason), std::move(offending)};
-}
-
-}
-
-}
-
-// <coterie/check/versioned_access.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-enum class access_kind : std::uint8_t {
-    read,
-    write
-};
-
-template <class Key, class Version>
-    requires std::three_way_comparable<Version, std::partial_ordering>
-struct versioned_access {
-    client_id client;
-    access_kind kind;
-    Key key;
-    Version version;
-
-    steady_time invoked{};
-    steady_time completed{};
-
-};
-
-}
-
-// <coterie/check/bounded_staleness.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-template <class Key, std::totally_ordered Version>
-[[nodiscard]] verdict stale_by_at_most(std::chrono::nanoseconds bound,
-                                       std::span<const versioned_access<Key, Version>> log);
-
-template <class Key, std::totally_ordered Version>
-[[nodiscard]] verdict stale_by_at_most(std::size_t versions,
-                                       std::span<const versioned_access<Key, Version>> log);
-
-namespace detail {
-
-template <class Log, class Start, class Write, class Read>
-verdict replay(const Log& log, std::chrono::nanoseconds delay, Start start, Write write,
-               Read read) {
-    struct moment {
-        std::size_t access;
-        steady_time at;
-        bool is_write;
-    };
-    std::vector<moment> moments;
-    for (std::size_t i = 0; i < log.size(); ++i) {
-        const bool is_write = log[i].kind == access_kind::write;
-        moments.push_back(
-            {i, is_write ? saturating_add(log[i].completed, delay) : log[i].invoked, is_write});
-    }
-
-    std::sort(moments.begin(), moments.end(), [&](const moment& a, const moment& b) {
-        if (log[a.access].key < log[b.access].key) return true;
-        if (log[b.access].key < log[a.access].key) return false;
-        return a.at != b.at ? a.at < b.at : a.is_write < b.is_write;
-    });
-    for (std::size_t m = 0; m < moments.size(); ++m) {
-        const auto [access, at, is_write] = moments[m];
-        if (m == 0 || log[moments[m - 1].access].key < log[access].key) start();
-        if (is_write)
-            write(access);
-        else if (verdict v = read(access); !v)
-            return v;
-    }
-    return {};
-}
-
-}
-
-template <class Key, std::totally_ordered Version>
-verdict stale_by_at_most(std::chrono::nanoseconds bound,
-                         std::span<const versioned_access<Key, Version>> log) {
-    std::size_t newest = log.size();
-    return detail::replay(
-        log, bound, [&] { newest = log.size(); },
-        [&](std::size_t write) {
-            if (newest == log.size() || log[newest].version < log[write].version) newest = write;
-        },
-        [&](std::size_t read) -> verdict {
-            if (newest == log.size() || log[newest].version <= log[read].version) return {};
-            const auto late = log[read].invoked - log[newest].completed;
-            return detail::no("client " + std::to_string(log[read].client) +
-                                  " missed a version that had been there for " +
-                                  std::to_string(late.count()) + " ns",
-                              {newest, read});
-        });
-}
-
-template <class Key, std::totally_ordered Version>
-verdict stale_by_at_most(std::size_t versions,
-                         std::span<const versioned_access<Key, Version>> log) {
-    std::vector<std::size_t> writes;
-    const auto newer_than = [&](const Version& v) {
-        return std::upper_bound(
-            writes.begin(), writes.end(), v,
-            [&](const Version& x, std::size_t w) { return x < log[w].version; });
-    };
-    return detail::replay(
-        log, std::chrono::nanoseconds(0), [&] { writes.clear(); },
-        [&](std::size_t write) { writes.insert(newer_than(log[write].version), write); },
-        [&](std::size_t read) -> verdict {
-            const auto first = newer_than(log[read].version);
-            const auto newer = static_cast<std::size_t>(writes.end() - first);
-            if (newer <= versions) return {};
-            std::vector<operation_id> offending(first, writes.end());
-            std::sort(offending.begin(), offending.end());
-            offending.push_back(read);
-            return detail::no("client " + std::to_string(log[read].client) +
-                                  " read a version that was " + std::to_string(newer) + " behind",
-                              std::move(offending));
-        });
-}
-
-}
-
-// <coterie/check/causal_order.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-template <causality::replica_name Replica = causality::replica_id>
-struct delivery {
-    client_id node;
-    Replica sender;
-    causality::vector_clock<Replica> clock;
-};
-
-template <class Replica>
-[[nodiscard]] verdict causal_order(std::span<const delivery<Replica>> log);
-
-namespace detail {
-
-template <class Replica>
-struct node_clock {
-    client_id node;
-    causality::vector_clock<Replica> seen;
-};
-
-template <class Replica>
-causality::vector_clock<Replica>& clock_of(std::vector<node_clock<Replica>>& clocks,
-                                           client_id node) {
-    for (auto& c : clocks)
-        if (c.node == node) return c.seen;
-    return clocks.emplace_back(node_clock<Replica>{node, {}}).seen;
-}
-
-}
-
-template <class Replica>
-verdict causal_order(std::span<const delivery<Replica>> log) {
-    std::vector<detail::node_clock<Replica>> clocks;
-    for (std::size_t late = 0; late < log.size(); ++late) {
-        const delivery<Replica>& d = log[late];
-        const std::uint64_t sent = d.clock.at(d.sender);
-        auto& seen = detail::clock_of(clocks, d.node);
-        if (seen.at(d.sender) < sent) {
-            seen.merge(d.clock);
-            continue;
-        }
-
-        std::size_t early = 0;
-        while (log[early].node != d.node || log[early].clock.at(d.sender) < sent) ++early;
-        const std::string node = "node " + std::to_string(d.node);
-        if (log[early].clock == d.clock)
-            return detail::no(node + " got a message twice", {early, late});
-        return detail::no(node + " got a message after one that it caused", {early, late});
-    }
-    return {};
-}
-
-}
-
-// <coterie/check/convergence.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-template <std::equality_comparable Seen, std::equality_comparable State>
-struct observation {
-    client_id replica;
-    Seen seen;
-    State state;
-};
-
-template <class Seen, class State>
-[[nodiscard]] verdict convergent(std::span<const observation<Seen, State>> all) {
-    std::vector<std::size_t> firsts;
-    for (std::size_t i = 0; i < all.size(); ++i) {
-        bool is_known = false;
-        for (std::size_t k = 0; k < firsts.size() && !is_known; ++k) {
-            const auto& first = all[firsts[k]];
-            if (!(first.seen == all[i].seen)) continue;
-            is_known = true;
-            if (first.state == all[i].state) continue;
-            return detail::no("replicas " + std::to_string(first.replica) + " and " +
-                                  std::to_string(all[i].replica) +
-                                  " have seen the same changes and differ",
-                              {firsts[k], i});
-        }
-        if (!is_known) firsts.push_back(i);
-    }
-    return {};
-}
-
-}
-
 // <coterie/check/detail/text_of.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
 
@@ -32313,59 +38979,6 @@ template <class T>
 std::string text_of(const std::optional<T>& x) {
     return x.has_value() ? text_of(*x) : "nil";
 }
-
-}
-
-// <coterie/check/counter_model.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-enum class counter_call : std::uint8_t {
-    read,
-    add
-};
-
-struct counter_input {
-    counter_call kind = counter_call::read;
-    std::int64_t by = 0;
-
-    friend bool operator==(const counter_input&, const counter_input&) = default;
-};
-
-struct counter_model {
-    using state = std::int64_t;
-    using input = counter_input;
-    using output = std::optional<std::int64_t>;
-
-    [[nodiscard]] constexpr state initial() const noexcept { return 0; }
-
-    [[nodiscard]] constexpr bool step(state& sum, const input& in, const output* out) const {
-        if (in.kind == counter_call::add)
-            sum = static_cast<state>(static_cast<std::uint64_t>(sum) +
-                                     static_cast<std::uint64_t>(in.by));
-        return out == nullptr || !out->has_value() || **out == sum;
-    }
-
-    [[nodiscard]] bool only_reads(const input& in, const output*  ) const {
-        return in.kind == counter_call::read;
-    }
-
-    [[nodiscard]] bool only_adds(const input& in) const {
-        return in.kind == counter_call::add && in.by >= 0 && in.by < std::int64_t{1} << 29;
-    }
-
-    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
-                                   const output& out) const {
-
-        return !out.has_value() || s <= *out || s > std::int64_t{1} << 62;
-    }
-
-    [[nodiscard]] std::string text(const input& in, const output* out) const {
-        const std::string call =
-            in.kind == counter_call::add ? "add " + std::to_string(in.by) : "read";
-        if (out == nullptr) return call + ": ?";
-        return out->has_value() ? call + ": " + detail::text_of(**out) : call;
-    }
-};
 
 }
 
@@ -32537,76 +39150,6 @@ struct independent {
 
 }
 
-// <coterie/check/key_value_model.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::check {
-
-enum class key_value_call : std::uint8_t {
-    get,
-    put,
-    append
-};
-
-struct key_value_input {
-    key_value_call kind = key_value_call::get;
-
-    std::string key = {};
-    std::string value = {};
-
-    friend bool operator==(const key_value_input&, const key_value_input&) = default;
-};
-
-struct key_value_model {
-    using state = std::string;
-    using input = key_value_input;
-    using output = std::string;
-
-    [[nodiscard]] state initial() const { return {}; }
-
-    [[nodiscard]] const std::string& key(const input& in) const { return in.key; }
-
-    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
-        switch (in.kind) {
-            case key_value_call::get: return out == nullptr || *out == s;
-            case key_value_call::put: s = in.value; break;
-            case key_value_call::append: s += in.value; break;
-        }
-        return true;
-    }
-
-    [[nodiscard]] bool only_reads(const input& in, const output*  ) const {
-        return in.kind == key_value_call::get;
-    }
-
-    [[nodiscard]] bool only_adds(const input& in) const {
-        return in.kind == key_value_call::append;
-    }
-
-    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
-                                   const output& out) const {
-        return out.starts_with(s);
-    }
-
-    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
-        return other.kind == key_value_call::get && out != nullptr &&
-               out->find(in.value) != std::string::npos;
-    }
-
-    [[nodiscard]] std::string text(const input& in, const output* out) const {
-        using detail::text_of;
-        std::string of_key = " ";
-        append_printable(of_key, in.key);
-        switch (in.kind) {
-            case key_value_call::get:
-                return "get" + of_key + ": " + (out != nullptr ? text_of(*out) : "?");
-            case key_value_call::put: return "put" + of_key + " " + text_of(in.value);
-            case key_value_call::append: return "append" + of_key + " " + text_of(in.value);
-        }
-        return {};
-    }
-};
-
-}
-
 // <coterie/check/detail/stand_in.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check {
 
@@ -32714,6 +39257,76 @@ struct stand_in<recorded_objects<M>> : stand_in<typename recorded_objects<M>::ba
 };
 
 }
+
+}
+
+// <coterie/check/key_value_model.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+enum class key_value_call : std::uint8_t {
+    get,
+    put,
+    append
+};
+
+struct key_value_input {
+    key_value_call kind = key_value_call::get;
+
+    std::string key = {};
+    std::string value = {};
+
+    friend bool operator==(const key_value_input&, const key_value_input&) = default;
+};
+
+struct key_value_model {
+    using state = std::string;
+    using input = key_value_input;
+    using output = std::string;
+
+    [[nodiscard]] state initial() const { return {}; }
+
+    [[nodiscard]] const std::string& key(const input& in) const { return in.key; }
+
+    [[nodiscard]] bool step(state& s, const input& in, const output* out) const {
+        switch (in.kind) {
+            case key_value_call::get: return out == nullptr || *out == s;
+            case key_value_call::put: s = in.value; break;
+            case key_value_call::append: s += in.value; break;
+        }
+        return true;
+    }
+
+    [[nodiscard]] bool only_reads(const input& in, const output*  ) const {
+        return in.kind == key_value_call::get;
+    }
+
+    [[nodiscard]] bool only_adds(const input& in) const {
+        return in.kind == key_value_call::append;
+    }
+
+    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
+                                   const output& out) const {
+        return out.starts_with(s);
+    }
+
+    [[nodiscard]] bool can_enable(const input& in, const input& other, const output* out) const {
+        return other.kind == key_value_call::get && out != nullptr &&
+               out->find(in.value) != std::string::npos;
+    }
+
+    [[nodiscard]] std::string text(const input& in, const output* out) const {
+        using detail::text_of;
+        std::string of_key = " ";
+        append_printable(of_key, in.key);
+        switch (in.kind) {
+            case key_value_call::get:
+                return "get" + of_key + ": " + (out != nullptr ? text_of(*out) : "?");
+            case key_value_call::put: return "put" + of_key + " " + text_of(in.value);
+            case key_value_call::append: return "append" + of_key + " " + text_of(in.value);
+        }
+        return {};
+    }
+};
 
 }
 
@@ -33224,6 +39837,44 @@ private:
     std::vector<index> heads_;
     std::size_t on_heap_ = 0;
 };
+
+}
+
+// <coterie/check/verdict.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+enum class answer : std::uint8_t {
+    no,
+    yes,
+    unknown,
+};
+
+[[nodiscard]] constexpr const char* describe(answer a) noexcept {
+    switch (a) {
+        case answer::no: return "no";
+        case answer::yes: return "yes";
+        case answer::unknown: return "unknown";
+    }
+    return "no answer";
+}
+
+struct verdict {
+    check::answer answer = check::answer::yes;
+
+    std::string reason;
+
+    std::vector<operation_id> offending;
+
+    explicit operator bool() const noexcept { return answer == check::answer::yes; }
+};
+
+namespace detail {
+
+inline verdict no(std::string reason, std::vector<operation_id> offending) {
+    return {answer::no, std::move(reason), std::move(offending)};
+}
+
+}
 
 }
 
@@ -34667,6 +41318,4690 @@ template <model M>
 answer is_linearizable(const history_of<M>& h, const M& m, const search_limits& limits) {
     return detail::judge(h, m, limits, false).answer;
 }
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+#include <map>
+
+// <coterie/core/callback_slot.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class... Arguments>
+class callback_slot {
+public:
+
+    void set(callback<void(Arguments...)> f) {
+        const running here(*this);
+        next_ = std::move(f);
+        is_next_set_ = true;
+    }
+
+    void operator()(Arguments... arguments) {
+        const running here(*this);
+        if (present_) present_(std::forward<Arguments>(arguments)...);
+    }
+
+private:
+
+    class running {
+    public:
+        explicit running(callback_slot& slot) noexcept : slot_(slot) { ++slot.depth_; }
+        running(const running&) = delete;
+        running& operator=(const running&) = delete;
+        ~running() {
+            if (--slot_.depth_ == 0 && std::exchange(slot_.is_next_set_, false))
+                slot_.present_ = std::move(slot_.next_);
+        }
+
+    private:
+        callback_slot& slot_;
+    };
+
+    callback<void(Arguments...)> present_;
+    callback<void(Arguments...)> next_;
+    int depth_ = 0;
+    bool is_next_set_ = false;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/call_error.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+enum class call_errc : std::uint8_t {
+
+    timed_out,
+
+    cancelled,
+
+    stopped,
+
+    overloaded,
+
+    failed,
+
+    exception,
+};
+
+[[nodiscard]] constexpr const char* describe(call_errc code) noexcept {
+    switch (code) {
+        case call_errc::timed_out: return "timed out";
+        case call_errc::cancelled: return "cancelled";
+        case call_errc::stopped: return "this node has stopped";
+        case call_errc::overloaded: return "too many calls in flight";
+        case call_errc::failed: return "the call has failed";
+        case call_errc::exception: return "an exception was thrown";
+    }
+    return "unknown call error";
+}
+
+template <class Cause>
+struct call_error {
+    call_errc code = call_errc::failed;
+
+    bool is_indeterminate = false;
+
+    std::optional<Cause> cause{};
+    std::string reason{};
+
+    void append_to(std::string& out) const {
+        const char* what = describe(code);
+        if constexpr (requires { describe(*cause); }) {
+            if (cause.has_value()) what = describe(*cause);
+        }
+        out += what;
+        if (!reason.empty()) out += ": " + reason;
+        out += is_indeterminate ? " (outcome unknown)" : " (not applied)";
+    }
+};
+
+template <class Value, class Cause>
+using call_result = expected<Value, call_error<Cause>>;
+
+struct call_id {
+    std::uint8_t series = 0;
+    std::uint64_t number = 0;
+    std::uint64_t serial = 0;
+
+    friend auto operator<=>(const call_id&, const call_id&) = default;
+};
+
+}
+
+// <coterie/core/detail/call_front.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+enum class call_series : std::uint8_t {
+    polled,
+    requests,
+    reads
+};
+
+struct responses {
+    call_series series = call_series::requests;
+    std::uint64_t first = 0;
+    std::uint64_t last = 0;
+
+    bool is_shared = false;
+};
+
+enum class abandoned : std::uint8_t {
+    never_sent,
+    forgotten,
+    in_flight,
+};
+
+enum class call_effect : std::uint8_t {
+    none,
+    writes
+};
+
+template <class Value, class Cause, call_effect Effect, call_series Series = call_series::requests>
+struct call_type {
+    using error = call_error<Cause>;
+    using result = call_result<Value, Cause>;
+    static constexpr bool writes = Effect == call_effect::writes;
+    static constexpr call_series series = Series;
+
+    [[nodiscard]] static unexpected<error> not_applied(call_errc code, Cause cause,
+                                                       std::string reason = {}) {
+        return unexpected(error{code, false, std::move(cause), std::move(reason)});
+    }
+
+    [[nodiscard]] static unexpected<error> indeterminate(call_errc code, Cause cause,
+                                                         std::string reason = {}) {
+        return unexpected(error{code, true, std::move(cause), std::move(reason)});
+    }
+};
+
+template <class Front>
+class call_front {
+protected:
+
+    call_front() = default;
+
+    template <class Call, class Token>
+    auto make_call(Call call, saturated_nanoseconds timeout, Token&& token) const {
+        const auto& front = static_cast<const Front&>(*this);
+        return front.start_call(std::move(call), timeout, std::forward<Token>(token));
+    }
+};
+
+template <class P, class Front>
+struct calls_of {
+    struct type : call_front<Front> {};
+};
+template <class P, class Front>
+    requires requires { typename P::template hosted_calls<Front>; }
+struct calls_of<P, Front> {
+    using type = typename P::template hosted_calls<Front>;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/host_timer.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+struct host_timer {
+
+    steady_time when{};
+    std::uint64_t serial = 0;
+
+    friend auto operator<=>(const host_timer&, const host_timer&) = default;
+};
+
+}
+
+// <coterie/core/detail/call_table.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+class host;
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+class any_hosted;
+
+class any_call {
+public:
+    any_call() = default;
+    any_call(const any_call&) = delete;
+    any_call& operator=(const any_call&) = delete;
+    virtual ~any_call() = default;
+
+    using next_step = std::optional<call_id>;
+
+    virtual next_step advance() = 0;
+
+    virtual next_step take(const void* event) = 0;
+    [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
+    virtual abandoned abandon() = 0;
+
+    virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
+
+    virtual void complete() = 0;
+};
+
+class call_table {
+public:
+    call_table(host& on, any_hosted& owner) noexcept;
+
+    call_id begin(any_call* call, std::optional<steady_time> deadline);
+
+    bool respond(const responses& to, const void* event);
+    bool cancel(call_id id);
+
+    void stop();
+
+    void drop_released_forms() noexcept;
+
+    void complete_deferred();
+
+    int beginnings = 0;
+
+private:
+    struct entry {
+        entry(any_call* owned, std::optional<steady_time> until) noexcept
+            : call(owned), deadline(until) {}
+        entry(const entry&) = delete;
+        entry& operator=(const entry&) = delete;
+        ~entry() { delete call; }
+
+        any_call*
+            call;
+        std::optional<steady_time> deadline;
+        host_timer timer;
+    };
+    using entries = std::map<call_id, entry>;
+
+    using taken_call = entries::node_type;
+
+    static constexpr std::chrono::milliseconds poll_interval{10};
+
+    static constexpr std::chrono::milliseconds refusal_delay{1};
+
+    [[nodiscard]] static bool is_polled(call_id id) noexcept {
+        return id.series == static_cast<std::uint8_t>(call_series::polled);
+    }
+    void wait(taken_call taken, call_id awaited);
+    void on_timer(call_id id);
+    taken_call give_up(entries::iterator at, call_errc why);
+    void retire(taken_call& taken);
+    void complete(taken_call taken);
+    void defer(taken_call taken, std::chrono::nanoseconds delay);
+
+    host* host_;
+    any_hosted* owner_;
+    entries waiting_;
+    std::vector<taken_call> deferred_;
+
+    std::map<std::uint64_t, call_id> moved_;
+};
+
+}
+
+// <coterie/core/detail/host_observer.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+class any_hosted;
+struct host_access;
+
+enum class host_drop : std::uint8_t {
+    undecodable,
+    other_version,
+    unknown_protocol,
+    overloaded,
+    refused,
+    bad_packet,
+    foreign_handshake,
+    unknown_peer,
+    unreachable,
+};
+
+class host_observer {
+public:
+    host_observer() = default;
+    host_observer(const host_observer&) = delete;
+    host_observer& operator=(const host_observer&) = delete;
+    virtual ~host_observer() = default;
+
+    virtual void dropped(const any_hosted* p, host_drop why, const std::string& peer,
+                         const char* reason) = 0;
+
+    virtual void emitted(const any_hosted& p, const type_tag& type, int kind,
+                         std::string_view node) = 0;
+    virtual void took_snapshot(const any_hosted& p, std::size_t bytes) = 0;
+
+    virtual void wrote(const any_hosted& p, const record_log_error* error) = 0;
+
+    virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
+    virtual void met(const std::string& peer) = 0;
+    virtual void stream_changed(const std::string& peer, stream_state state) = 0;
+
+    virtual void woke() = 0;
+};
+
+template <class Event>
+void observe(host_observer& observer, const any_hosted& p, const Event& e) {
+    if constexpr (requires { requires std::is_enum_v<decltype(e.what)>; }) {
+        [[maybe_unused]] const type_tag& type = tag_of<decltype(e.what)>;
+        if constexpr (requires { requires std::is_same_v<decltype(e.node), std::string>; })
+            observer.emitted(p, type, static_cast<int>(e.what), e.node);
+        else if constexpr (requires { requires std::is_same_v<decltype(e.member), std::string>; })
+            observer.emitted(p, type, static_cast<int>(e.what), e.member);
+    }
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/detail/record_frame.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+struct log_file_header {
+    static constexpr std::size_t size = 24;
+    static constexpr std::byte version{1};
+    using bytes = std::array<std::byte, size>;
+
+    char kind;
+    std::uint64_t number;
+    std::uint32_t salt;
+
+    [[nodiscard]] constexpr bytes encode() const noexcept {
+        bytes out{std::byte{'c'},
+                  std::byte{'l'},
+                  std::byte{'o'},
+                  std::byte{'g'},
+                  static_cast<std::byte>(kind),
+                  std::byte{0},
+                  std::byte{0},
+                  version};
+        store<std::endian::little>(number, out.data() + 8);
+        store<std::endian::little>(salt, out.data() + 16);
+        store<std::endian::little>(crc32c(std::span(out).first(20)), out.data() + 20);
+        return out;
+    }
+
+    [[nodiscard]] static constexpr bool is_whole(std::span<const std::byte, size> in) noexcept {
+        return crc32c(in.first(20)) == load<std::uint32_t, std::endian::little>(in.data() + 20);
+    }
+};
+
+struct record_frame {
+    static constexpr std::size_t header_size = 24;
+    static constexpr std::uint32_t max_size = 1024 * 1024 * 1024;
+
+    std::uint64_t number;
+    std::uint32_t size;
+    std::uint32_t unsynced;
+    std::uint32_t sum;
+
+    [[nodiscard]] constexpr bool is_mark() const noexcept { return unsynced == 0; }
+
+    [[nodiscard]] constexpr std::uint64_t synced() const noexcept { return number - unsynced; }
+
+    constexpr void encode(std::uint32_t salt,
+                          std::span<std::byte, header_size> out) const noexcept {
+        store<std::endian::little>(size, out.data() + 4);
+        store<std::endian::little>(number, out.data() + 8);
+        store<std::endian::little>(unsynced, out.data() + 16);
+        store<std::endian::little>(sum, out.data() + 20);
+        store<std::endian::little>(crc32c(out.subspan(4), salt), out.data());
+    }
+
+    [[nodiscard]] static constexpr std::optional<record_frame> decode(
+        std::uint32_t salt, std::span<const std::byte, header_size> in) noexcept {
+        if (crc32c(in.subspan(4), salt) != load<std::uint32_t, std::endian::little>(in.data()))
+            return {};
+        const record_frame f{.number = load<std::uint64_t, std::endian::little>(in.data() + 8),
+                             .size = load<std::uint32_t, std::endian::little>(in.data() + 4),
+                             .unsynced = load<std::uint32_t, std::endian::little>(in.data() + 16),
+                             .sum = load<std::uint32_t, std::endian::little>(in.data() + 20)};
+        if (f.size > max_size || f.unsynced > f.number || (f.is_mark() && f.size != 0)) return {};
+        return f;
+    }
+};
+
+}
+
+// <coterie/core/detail/log_files.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+using log_result = expected<T, record_log_error>;
+
+inline unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
+                                              std::uint64_t offset = 0) {
+    return unexpected(record_log_error{.code = code, .file = std::move(file), .offset = offset});
+}
+
+inline unexpected<record_log_error> missing_records(std::string file, std::uint64_t offset = 0) {
+    auto error = log_error(record_log_errc::missing, std::move(file), offset);
+    error.error().option =
+        "restore the newest content of this file, or treat the whole directory as a lost disk";
+    return error;
+}
+
+inline constexpr std::size_t log_name_digits = 20;
+
+inline std::optional<std::uint64_t> number_in(std::string_view name, std::string_view kind) {
+    if (name.size() != log_name_digits + kind.size() || !name.ends_with(kind)) return {};
+
+    constexpr std::uint64_t most = ~std::uint64_t{0} / 2;
+    std::uint64_t number = 0;
+    for (const char c : name.substr(0, log_name_digits)) {
+        if (c < '0' || c > '9' || number > most / 10) return {};
+        number = number * 10 + static_cast<std::uint64_t>(c - '0');
+    }
+    if (number == 0) return {};
+    return number;
+}
+
+template <file_system Files>
+class log_files {
+public:
+    log_files(Files& files, std::string directory)
+        : files_(&files), directory_(std::move(directory)) {}
+
+    [[nodiscard]] Files& files() const noexcept { return *files_; }
+    [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
+
+    [[nodiscard]] std::string path(std::string_view name) const {
+        return std::string(directory_).append(1, '/').append(name);
+    }
+    [[nodiscard]] std::string path(std::uint64_t number, std::string_view kind) const {
+        std::string digits(log_name_digits, '0');
+        for (auto digit = digits.rbegin(); number != 0; number /= 10)
+            *digit++ = static_cast<char>('0' + number % 10);
+        return path(digits.append(kind));
+    }
+
+    [[nodiscard]] log_result<void> usable() const {
+        if (unusable_) return log_error(record_log_errc::unusable, directory_);
+        return {};
+    }
+
+    log_result<std::vector<file_entry>> take() {
+        auto done = files_->take_directory(directory_);
+
+        if (done.has_value()) done = files_->sync_directory(directory_);
+        if (!done.has_value()) return failed(directory_, done.error());
+        auto found = files_->list(directory_);
+        if (!found.has_value()) return failed(directory_, found.error());
+        return *std::move(found);
+    }
+
+    log_result<std::uint64_t> make(const std::string& path, const log_file_header& header) {
+        const auto gone = files_->remove(path);
+        if (!gone.has_value() && gone.error() != file_errc::not_found)
+            return failed(path, gone.error());
+        std::uint64_t size = 0;
+        const auto done = put(path, size, header.encode());
+        if (!done.has_value()) return unexpected(done.error());
+        return size;
+    }
+
+    log_result<void> put(const std::string& path, std::uint64_t& size,
+                         std::span<const std::byte> data) {
+        const auto done = files_->append(path, data);
+        if (done.has_value()) {
+            size += data.size();
+            return {};
+        }
+        const bool is_full = done.error() == file_errc::no_space;
+        if (is_full && (size == 0 || files_->truncate(path, size).has_value()))
+            return log_error(record_log_errc::no_space, path);
+        return failed(path, done.error());
+    }
+
+    log_result<void> sync(const std::string& path) {
+        const auto done = files_->sync(path);
+        if (!done.has_value()) return failed(path, done.error());
+        return {};
+    }
+
+    log_result<void> publish(const std::string& fresh, const std::string& path) {
+        auto done = files_->sync(fresh);
+        if (done.has_value()) done = files_->rename(fresh, path);
+        if (done.has_value()) done = files_->sync_directory(directory_);
+        if (done.has_value()) return {};
+        if (done.error() == file_errc::no_space) return log_error(record_log_errc::no_space, path);
+        return failed(path, done.error());
+    }
+
+    void remove(const std::string& path) { (void)files_->remove(path); }
+
+private:
+    unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
+        if (cause == file_errc::too_many_open)
+            return log_error(record_log_errc::too_many_open, path);
+        unusable_ = true;
+        return unexpected(
+            record_log_error{.code = record_log_errc::files_failed, .file = path, .cause = cause});
+    }
+
+    Files* files_;
+    std::string directory_;
+    bool unusable_ = false;
+};
+
+}
+
+// <coterie/core/detail/segment_reader.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <file_system Files>
+class file_window {
+public:
+    file_window(Files& files, std::string path, std::uint64_t size)
+        : files_(&files), path_(std::move(path)), size_(size) {}
+
+    [[nodiscard]] const std::string& path() const noexcept { return path_; }
+    [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
+
+    log_result<std::span<const std::byte>> view(std::uint64_t offset, std::size_t size) {
+        if (offset < begin_ || offset + size > begin_ + held_.size()) {
+            constexpr std::size_t ahead = 256 * 1024;
+            const std::uint64_t most = std::max(size, ahead);
+            held_.resize(static_cast<std::size_t>(std::min(most, size_ - offset)));
+            begin_ = offset;
+            if (const auto done = read(offset, held_); !done.has_value()) {
+                held_.clear();
+                return unexpected(done.error());
+            }
+        }
+        return std::span<const std::byte>(held_).subspan(static_cast<std::size_t>(offset - begin_),
+                                                         size);
+    }
+
+    log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
+        const auto got = files_->read(path_, offset, into);
+        if (got.has_value() && *got == into.size()) return {};
+        return unexpected(
+            record_log_error{.code = record_log_errc::files_failed,
+                             .file = path_,
+                             .cause = got.has_value() ? file_errc::io_error : got.error()});
+    }
+
+private:
+    Files* files_;
+    std::string path_;
+    std::uint64_t size_;
+    std::uint64_t begin_ = 0;
+    std::vector<std::byte> held_;
+};
+
+template <file_system Files>
+log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::uint64_t number) {
+    constexpr std::size_t size = log_file_header::size;
+    if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
+    const auto bytes = file.view(0, size);
+    if (!bytes.has_value()) return unexpected(bytes.error());
+    const auto found = bytes->template first<size>();
+    if (!log_file_header::is_whole(found)) return log_error(record_log_errc::damaged, file.path());
+    if (found[7] > log_file_header::version)
+        return log_error(record_log_errc::unsupported_version, file.path());
+    const auto salt = load<std::uint32_t, std::endian::little>(found.data() + 16);
+    const auto expected = log_file_header{.kind = kind, .number = number, .salt = salt}.encode();
+    if (!std::ranges::equal(found, expected))
+        return log_error(record_log_errc::damaged, file.path());
+    return salt;
+}
+
+template <file_system Files>
+class segment_reader {
+public:
+
+    static log_result<segment_reader> open(Files& files, std::string path, std::uint64_t size,
+                                           std::uint64_t first) {
+        file_window<Files> file(files, std::move(path), size);
+        const auto salt = read_header(file, 'r', first);
+        if (!salt.has_value()) return unexpected(salt.error());
+        return segment_reader(std::move(file), *salt, first);
+    }
+
+    log_result<std::optional<std::span<const std::byte>>> next() {
+        constexpr std::size_t header_size = record_frame::header_size;
+        const std::optional<std::span<const std::byte>> none;
+        while (file_.size() - offset_ >= header_size) {
+            const auto header = file_.view(offset_, header_size);
+            if (!header.has_value()) return unexpected(header.error());
+            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
+            if (!frame.has_value()) return none;
+            if (frame->is_mark()) {
+                if (frame->number + 1 != number_) return none;
+                synced_ = frame->number;
+                offset_ += header_size;
+                continue;
+            }
+            if (frame->number != number_ || frame->size > file_.size() - offset_ - header_size)
+                return none;
+            const auto whole = file_.view(offset_, header_size + frame->size);
+            if (!whole.has_value()) return unexpected(whole.error());
+            const auto record = whole->subspan(header_size);
+            if (crc32c(record, salt_) != frame->sum) return none;
+            synced_ = std::max(synced_, frame->synced());
+            offset_ += whole->size();
+            ++number_;
+            return record;
+        }
+        return none;
+    }
+
+    log_result<std::span<const std::byte>> next_whole() {
+        const auto found = next();
+        if (!found.has_value()) return unexpected(found.error());
+        const std::optional<std::span<const std::byte>>& record = *found;
+        if (!record.has_value()) return log_error(record_log_errc::damaged, path(), offset_);
+        return *record;
+    }
+
+    log_result<std::uint64_t> find_synced() {
+        constexpr std::size_t header_size = record_frame::header_size;
+
+        const std::uint64_t last = number_ + (file_.size() - offset_) / header_size;
+        std::uint64_t synced = synced_;
+        for (std::uint64_t at = offset_; file_.size() - at >= header_size; ++at) {
+            const auto header = file_.view(at, header_size);
+            if (!header.has_value()) return unexpected(header.error());
+            const auto number = load<std::uint64_t, std::endian::little>(header->data() + 8);
+            if (number < number_ || number > last) continue;
+            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
+            if (frame.has_value()) synced = std::max(synced, frame->synced());
+        }
+        return synced;
+    }
+
+    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
+    [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
+    [[nodiscard]] const std::string& path() const noexcept { return file_.path(); }
+
+private:
+    segment_reader(file_window<Files> file, std::uint32_t salt, std::uint64_t first)
+        : file_(std::move(file)), salt_(salt), number_(first), synced_(first - 1) {}
+
+    file_window<Files> file_;
+    std::uint32_t salt_;
+    std::uint64_t number_;
+    std::uint64_t offset_ = log_file_header::size;
+
+    std::uint64_t synced_;
+};
+
+}
+
+// <coterie/core/detail/log_progress.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+struct log_progress {
+    std::uint64_t synced = 0;
+    std::uint64_t covered = 0;
+    std::uint64_t segment = 0;
+
+    friend bool operator==(const log_progress&, const log_progress&) = default;
+};
+
+template <file_system Files>
+class progress_file {
+public:
+    static constexpr std::string_view name = "durable";
+    static constexpr std::string_view new_name = "durable.new";
+
+    [[nodiscard]] const log_progress& last() const noexcept { return last_; }
+
+    log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
+        file_window<Files> file(files.files(), files.path(name), size);
+        const auto salt = read_header(file, kind, 0);
+        if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
+        if (!salt.has_value()) return unexpected(salt.error());
+        for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
+            const auto entry = file.view(at, entry_size);
+            if (!entry.has_value()) return unexpected(entry.error());
+            const auto number = [&entry](std::size_t offset) {
+                return load<std::uint64_t, std::endian::little>(entry->data() + offset);
+            };
+            const auto sum = load<std::uint32_t, std::endian::little>(entry->data() + sum_offset);
+
+            if (crc32c(entry->first(sum_offset), *salt) == sum && number(0) >= last_.synced)
+                last_ = {.synced = number(0), .covered = number(8), .segment = number(16)};
+        }
+        return {};
+    }
+
+    void append(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        if (size_ == 0 || size_ >= max_size) {
+            [[maybe_unused]] const auto replaced = replace(files, now, salt);
+        } else if (files.put(files.path(name), size_, encode(now, salt)).has_value()) {
+            last_ = now;
+        }
+    }
+
+    log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        size_ = 0;
+        const std::string fresh = files.path(new_name);
+        auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
+        auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
+                                     : unexpected(size.error());
+        if (done.has_value()) done = files.publish(fresh, files.path(name));
+        if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
+        size_ = *size;
+        last_ = now;
+        return {};
+    }
+
+private:
+    static constexpr char kind = 'd';
+    static constexpr std::size_t sum_offset = 24;
+    static constexpr std::size_t entry_size = sum_offset + 4;
+
+    static constexpr std::uint64_t max_size = 64 * 1024;
+
+    static std::array<std::byte, entry_size> encode(const log_progress& p, std::uint32_t salt) {
+        std::array<std::byte, entry_size> out{};
+        store<std::endian::little>(p.synced, out.data());
+        store<std::endian::little>(p.covered, out.data() + 8);
+        store<std::endian::little>(p.segment, out.data() + 16);
+        store<std::endian::little>(crc32c(std::span(out).first(sum_offset), salt),
+                                   out.data() + sum_offset);
+        return out;
+    }
+
+    log_progress last_;
+
+    std::uint64_t size_ = 0;
+};
+
+}
+
+// <coterie/core/record_log.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+struct record_log_options {
+
+    std::uint64_t segment_bytes = 64 * 1024 * 1024;
+
+    std::uint64_t max_record_bytes = 64 * 1024 * 1024;
+
+    std::uint64_t max_collected_bytes = 256 * 1024 * 1024;
+
+    bool create = true;
+
+    hash_key key = default_hash_key();
+
+    bool defer_repair = false;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept {
+
+        constexpr std::uint64_t most = detail::record_frame::max_size;
+        if (segment_bytes > 4 * most) return "segment_bytes: expected at most 4 GiB";
+        if (max_record_bytes > most) return "max_record_bytes: expected at most 1 GiB";
+        if (max_collected_bytes > 4 * most) return "max_collected_bytes: expected at most 4 GiB";
+        return nullptr;
+    }
+};
+
+template <file_system Files>
+class record_log {
+public:
+
+    template <class T>
+    using result = expected<T, record_log_error>;
+
+    static result<record_log> open(Files& files, std::string directory,
+                                   const record_log_options& options = {}) {
+        if (const char* const bad = options.find_bad())
+            return unexpected(
+                record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
+        record_log log(files, std::move(directory), options);
+        if (const auto done = log.recover(); !done.has_value()) return unexpected(done.error());
+        return log;
+    }
+    record_log(record_log&&) noexcept = default;
+    record_log& operator=(record_log&&) noexcept = default;
+    ~record_log() = default;
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
+
+    [[nodiscard]] std::uint64_t synced() const noexcept { return std::max(synced_, covered_); }
+
+    [[nodiscard]] std::uint64_t covered() const noexcept { return covered_; }
+
+    [[nodiscard]] std::size_t max_record_bytes() const noexcept {
+
+        return static_cast<std::size_t>(
+            std::min(options_.max_record_bytes, options_.max_collected_bytes));
+    }
+
+    [[nodiscard]] result<std::vector<std::byte>> read_snapshot() const;
+
+    template <class Visit>
+    result<void> replay(Visit&& visit);
+
+    result<void> repair();
+
+    result<std::uint64_t> append(std::span<const std::byte> record);
+
+    result<void> write();
+
+    result<void> sync();
+
+    result<void> begin_snapshot(std::uint64_t covers);
+
+    result<void> add_to_snapshot(std::span<const std::byte> part);
+
+    result<void> finish_snapshot();
+
+private:
+    struct segment {
+        std::uint64_t first;
+        std::uint64_t size;
+    };
+    struct snapshot {
+        std::uint64_t covers;
+        std::uint64_t size;
+        std::uint64_t unsynced;
+        std::uint32_t sum;
+    };
+    using reader = detail::segment_reader<Files>;
+
+    record_log(Files& files, std::string directory, const record_log_options& options)
+        : files_(files, std::move(directory)), options_(options) {}
+
+    [[nodiscard]] std::string path(const segment& s) const { return files_.path(s.first, ".log"); }
+    [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
+    [[nodiscard]] std::string new_segment() const { return files_.path("segment.new"); }
+    [[nodiscard]] std::string new_snapshot() const { return files_.path("snapshot.new"); }
+    result<reader> open(const segment& s) const {
+        return reader::open(files_.files(), path(s), s.size, s.first);
+    }
+
+    [[nodiscard]] detail::log_progress progress() const noexcept {
+        return {.synced = synced(), .covered = covered_, .segment = segments_.back().first};
+    }
+
+    void collect(std::span<const std::byte> record);
+    result<void> begin_segment();
+    result<void> add_segment(segment fresh);
+    void mark_synced();
+    [[nodiscard]] std::size_t covered_segments() const noexcept;
+    void remove_covered();
+    void skip_to_covered() noexcept;
+    result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
+
+    result<void> recover();
+    result<void> check_snapshots(const std::vector<file_entry>& found);
+    result<void> check_progress(const std::vector<file_entry>& found);
+    result<void> check_segments();
+    result<void> end_after_crash(reader& last);
+    result<void> copy_records(segment from, std::uint64_t end);
+
+    detail::log_files<Files> files_;
+    detail::progress_file<Files> progress_;
+    record_log_options options_;
+    std::uint32_t salt_ = 0;
+
+    std::vector<segment> segments_;
+
+    bool appending_ = false;
+
+    std::optional<std::vector<std::string>> leftovers_;
+
+    std::vector<std::byte> collected_;
+    std::uint64_t next_ = 1;
+    std::uint64_t written_ = 0;
+    std::uint64_t synced_ = 0;
+
+    std::uint64_t covered_ = 0;
+    std::uint64_t snapshot_size_ = 0;
+    std::optional<snapshot> begun_;
+};
+
+template <file_system Files>
+void record_log<Files>::collect(std::span<const std::byte> record) {
+    constexpr std::size_t header_size = detail::record_frame::header_size;
+    const std::size_t begin = collected_.size();
+    collected_.resize(begin + header_size);
+    collected_.insert(collected_.end(), record.data(), record.data() + record.size());
+    detail::record_frame{.number = next_,
+                         .size = static_cast<std::uint32_t>(record.size()),
+                         .unsynced = static_cast<std::uint32_t>(next_ - synced_),
+                         .sum = crc32c(record, salt_)}
+        .encode(salt_, std::span(collected_).subspan(begin).template first<header_size>());
+    ++next_;
+}
+
+template <file_system Files>
+auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return unexpected(usable.error());
+    if (leftovers_.has_value())
+        if (const auto done = repair(); !done.has_value()) return unexpected(done.error());
+    if (record.size() > max_record_bytes())
+        return detail::log_error(record_log_errc::record_too_large, files_.directory());
+    if (collected_.size() + record.size() > options_.max_collected_bytes)
+        return detail::log_error(record_log_errc::too_much_collected);
+    collect(record);
+    return next_ - 1;
+}
+
+template <file_system Files>
+auto record_log<Files>::write() -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (collected_.empty()) return {};
+    if (!appending_ || segments_.back().size >= options_.segment_bytes)
+        if (const auto begun = begin_segment(); !begun.has_value()) return begun;
+    segment& last = segments_.back();
+    if (const auto done = files_.put(path(last), last.size, collected_); !done.has_value())
+        return done;
+    collected_.clear();
+    written_ = next_ - 1;
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::sync() -> result<void> {
+    if (const auto done = repair(); !done.has_value()) return done;
+    if (const auto done = write(); !done.has_value()) return done;
+    if (synced_ == written_) return {};
+    if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
+    mark_synced();
+    return {};
+}
+
+template <file_system Files>
+void record_log<Files>::mark_synced() {
+    synced_ = written_;
+    std::array<std::byte, detail::record_frame::header_size> mark{};
+    const detail::record_frame all{.number = synced_, .size = 0, .unsynced = 0, .sum = salt_};
+    all.encode(salt_, mark);
+    segment& last = segments_.back();
+    (void)files_.put(path(last), last.size, mark);
+    progress_.append(files_, progress(), salt_);
+}
+
+template <file_system Files>
+auto record_log<Files>::begin_segment() -> result<void> {
+    if (appending_) {
+        if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
+        synced_ = written_;
+    }
+    const std::uint64_t first = written_ + 1;
+    const auto size = files_.make(new_segment(), {.kind = 'r', .number = first, .salt = salt_});
+    if (!size.has_value()) return unexpected(size.error());
+    return add_segment({.first = first, .size = *size});
+}
+
+template <file_system Files>
+auto record_log<Files>::add_segment(segment fresh) -> result<void> {
+    if (const auto done = files_.publish(new_segment(), path(fresh)); !done.has_value())
+        return done;
+
+    if (!segments_.empty() && segments_.back().first == fresh.first) segments_.pop_back();
+    segments_.push_back(fresh);
+    appending_ = true;
+    remove_covered();
+    return progress_.replace(files_, progress(), salt_);
+}
+
+template <file_system Files>
+std::size_t record_log<Files>::covered_segments() const noexcept {
+    std::size_t count = 0;
+    while (count + 1 < segments_.size() && segments_[count + 1].first <= covered_ + 1) ++count;
+    return count;
+}
+
+template <file_system Files>
+void record_log<Files>::remove_covered() {
+    const std::size_t count = covered_segments();
+    for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
+    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+template <file_system Files>
+template <class Visit>
+auto record_log<Files>::replay(Visit&& visit) -> result<void> {
+    if (const auto done = write(); !done.has_value()) return done;
+    for (std::size_t i = 0; i < segments_.size(); ++i) {
+        const std::uint64_t end = i + 1 < segments_.size() ? segments_[i + 1].first : next_;
+        if (end <= covered_ + 1) continue;
+        auto records = open(segments_[i]);
+        if (!records.has_value()) return unexpected(records.error());
+        while (records->number() < end) {
+            const std::uint64_t number = records->number();
+            const auto record = records->next_whole();
+            if (!record.has_value()) return unexpected(record.error());
+            if (number <= covered_) continue;
+            if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
+                visit(number, *record);
+            } else {
+                auto&& visited = visit(number, *record);
+                if (!detail::is_success(visited))
+                    return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
+
+                if constexpr (!detail::status_like<std::remove_cvref_t<decltype(visited)>>) {
+                    if (!visited) return {};
+                }
+            }
+        }
+    }
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
+    COTERIE_ASSERT(covers > 0 && covers >= covered_);
+    if (const auto done = repair(); !done.has_value()) return done;
+    begun_.reset();
+    const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
+    if (!size.has_value()) return unexpected(size.error());
+    begun_ = snapshot{.covers = covers, .size = *size, .unsynced = 0, .sum = salt_};
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::put_in_snapshot(snapshot& begun, std::span<const std::byte> data)
+    -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    const auto done = files_.put(new_snapshot(), begun.size, data);
+    if (done.has_value()) return done;
+    begun_.reset();
+    files_.remove(new_snapshot());
+    return done;
+}
+
+template <file_system Files>
+auto record_log<Files>::add_to_snapshot(std::span<const std::byte> part) -> result<void> {
+    COTERIE_ASSERT(begun_.has_value());
+    snapshot& begun = *begun_;
+    if (const auto done = put_in_snapshot(begun, part); !done.has_value()) return done;
+    begun.sum = crc32c(part, begun.sum);
+    begun.unsynced += part.size();
+
+    constexpr std::uint64_t most_unsynced = 8 * 1024 * 1024;
+    if (begun.unsynced < most_unsynced) return {};
+    begun.unsynced = 0;
+    return files_.sync(new_snapshot());
+}
+
+template <file_system Files>
+auto record_log<Files>::finish_snapshot() -> result<void> {
+    COTERIE_ASSERT(begun_.has_value());
+    snapshot finished = *begun_;
+    std::array<std::byte, 4> sum{};
+    detail::store<std::endian::little>(finished.sum, sum.data());
+    if (const auto done = put_in_snapshot(finished, sum); !done.has_value()) return done;
+    begun_.reset();
+    const auto done = files_.publish(new_snapshot(), files_.path(finished.covers, ".snapshot"));
+    if (!done.has_value()) return done;
+    if (covered_ != 0 && covered_ != finished.covers) files_.remove(snapshot_path());
+    covered_ = finished.covers;
+    snapshot_size_ = finished.size;
+    if (covered_ >= next_) skip_to_covered();
+    remove_covered();
+    return progress_.replace(files_, progress(), salt_);
+}
+
+template <file_system Files>
+void record_log<Files>::skip_to_covered() noexcept {
+    collected_.clear();
+    written_ = synced_ = covered_;
+    next_ = covered_ + 1;
+    appending_ = false;
+}
+
+template <file_system Files>
+auto record_log<Files>::read_snapshot() const -> result<std::vector<std::byte>> {
+    std::vector<std::byte> data;
+    if (covered_ == 0) return data;
+    detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
+    const auto salt = detail::read_header(file, 's', covered_);
+    if (!salt.has_value()) return unexpected(salt.error());
+    constexpr std::uint64_t begin = detail::log_file_header::size;
+    data.resize(static_cast<std::size_t>(snapshot_size_ - begin));
+    if (const auto done = file.read(begin, data); !done.has_value())
+        return unexpected(done.error());
+    const auto damaged = detail::log_error(record_log_errc::damaged, file.path(), begin);
+    if (data.size() < 4) return damaged;
+    const auto sum = detail::load<std::uint32_t, std::endian::little>(&data[data.size() - 4]);
+    data.resize(data.size() - 4);
+    if (crc32c(data, *salt) != sum) return damaged;
+    return data;
+}
+
+template <file_system Files>
+auto record_log<Files>::recover() -> result<void> {
+    const auto no_log = detail::log_error(record_log_errc::no_log, files_.directory());
+    if (!options_.create && !files_.files().list(files_.directory()).has_value()) return no_log;
+    const auto found = files_.take();
+    if (!found.has_value()) return unexpected(found.error());
+    for (const file_entry& f : *found)
+        if (const auto first = detail::number_in(f.name, ".log"))
+            segments_.push_back({.first = *first, .size = f.size});
+    std::sort(segments_.begin(), segments_.end(),
+              [](const segment& a, const segment& b) { return a.first < b.first; });
+    salt_ = static_cast<std::uint32_t>(
+        hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
+    if (const auto done = check_snapshots(*found); !done.has_value()) return done;
+    if (const auto done = check_progress(*found); !done.has_value()) return done;
+    if (!segments_.empty()) {
+        if (const auto done = check_segments(); !done.has_value()) return done;
+        return options_.defer_repair ? result<void>() : repair();
+    }
+    if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
+    if (!options_.create) return no_log;
+    if (const auto done = repair(); !done.has_value()) return done;
+    return begin_segment();
+}
+
+template <file_system Files>
+auto record_log<Files>::repair() -> result<void> {
+    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
+    if (!leftovers_.has_value()) return {};
+    for (const std::string& name : *leftovers_) files_.remove(files_.path(name));
+    remove_covered();
+    if (const std::uint64_t end = next_; synced_ + 1 < end) {
+        next_ = synced_ + 1;
+        const auto copied = copy_records(segments_.back(), end);
+        next_ = end;
+        collected_.clear();
+        if (!copied.has_value()) return copied;
+    }
+    leftovers_.reset();
+
+    if (segments_.empty() || progress_.last() == progress()) return {};
+    return progress_.replace(files_, progress(), salt_);
+}
+
+template <file_system Files>
+auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) -> result<void> {
+    for (const file_entry& f : found) {
+        const auto covers = detail::number_in(f.name, ".snapshot");
+        if (!covers.has_value() || *covers < covered_) continue;
+        covered_ = *covers;
+        snapshot_size_ = f.size;
+    }
+    if (covered_ != 0) {
+        detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
+        const auto salt = detail::read_header(file, 's', covered_);
+        if (!salt.has_value()) return unexpected(salt.error());
+    }
+    std::vector<std::string>& leftovers = leftovers_.emplace();
+    for (const file_entry& f : found)
+        if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
+            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
+            leftovers.push_back(f.name);
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> result<void> {
+    for (const file_entry& f : found)
+        if (f.name == progress_.name)
+            if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
+    const detail::log_progress& was = progress_.last();
+    if (covered_ < was.covered)
+        return detail::missing_records(files_.path(was.covered, ".snapshot"));
+    if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
+        return detail::missing_records(files_.path(was.segment, ".log"));
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::check_segments() -> result<void> {
+    const std::size_t first = covered_segments();
+    if (segments_[first].first > covered_ + 1)
+        return detail::log_error(record_log_errc::missing, path(segments_[first]));
+    for (std::size_t i = first;; ++i) {
+        const bool is_last = i + 1 == segments_.size();
+        const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
+        auto records = open(segments_[i]);
+        if (!records.has_value()) return unexpected(records.error());
+        while (records->number() < end) {
+            const auto record = records->next();
+            if (!record.has_value()) return unexpected(record.error());
+            if (!record->has_value()) break;
+        }
+        if (is_last) return end_after_crash(*records);
+        if (records->number() == end) continue;
+        if (records->offset() == segments_[i].size)
+            return detail::missing_records(records->path(), records->offset());
+        return detail::log_error(record_log_errc::damaged, records->path(), records->offset());
+    }
+}
+
+template <file_system Files>
+auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
+    const auto synced = last.find_synced();
+    if (!synced.has_value()) return unexpected(synced.error());
+    if (*synced >= last.number() && *synced > covered_)
+        return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
+    synced_ = written_ = std::max(*synced, covered_);
+    next_ = std::max(written_ + 1, last.number());
+    if (next_ <= progress_.last().synced)
+        return detail::missing_records(last.path(), last.offset());
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<void> {
+    auto records = open(from);
+    if (!records.has_value()) return unexpected(records.error());
+    const auto size = files_.make(new_segment(), {.kind = 'r', .number = next_, .salt = salt_});
+    if (!size.has_value()) return unexpected(size.error());
+    segment fresh{.first = next_, .size = *size};
+    while (records->number() < end) {
+        const std::uint64_t number = records->number();
+        const auto record = records->next_whole();
+        if (!record.has_value()) return unexpected(record.error());
+        if (number < fresh.first) continue;
+        collect(*record);
+        constexpr std::size_t enough = 1024 * 1024;
+        if (collected_.size() < enough && records->number() < end) continue;
+        const auto done = files_.put(new_segment(), fresh.size, collected_);
+        if (!done.has_value()) return done;
+        collected_.clear();
+    }
+    written_ = next_ - 1;
+    if (const auto done = add_segment(fresh); !done.has_value()) return done;
+    mark_synced();
+    return files_.usable();
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/group_commit.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+class any_record_log {
+public:
+    using error = record_log_error;
+
+    any_record_log() = default;
+    any_record_log(const any_record_log&) = delete;
+    any_record_log& operator=(const any_record_log&) = delete;
+    virtual ~any_record_log() = default;
+
+    [[nodiscard]] virtual std::uint64_t next() const = 0;
+    [[nodiscard]] virtual std::uint64_t covered() const = 0;
+    [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
+    virtual expected<std::vector<std::byte>, error> read_snapshot() = 0;
+    virtual expected<void, error> replay(
+        callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
+    virtual expected<void, error> repair() { return {}; }
+    virtual expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
+    virtual expected<void, error> write() = 0;
+    virtual expected<void, error> sync() = 0;
+    virtual expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
+    virtual expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
+    virtual expected<void, error> finish_snapshot() = 0;
+};
+
+template <class Files>
+class record_log_on : public any_record_log {
+public:
+    explicit record_log_on(record_log<Files> log) : log_(std::move(log)) {}
+
+    [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
+    [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
+    [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
+    expected<std::vector<std::byte>, error> read_snapshot() override {
+        return log_.read_snapshot();
+    }
+    expected<void, error> replay(
+        callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
+        return log_.replay(visit);
+    }
+    expected<void, error> repair() override { return log_.repair(); }
+    expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
+        return log_.append(record);
+    }
+    expected<void, error> write() override { return log_.write(); }
+    expected<void, error> sync() override { return log_.sync(); }
+    expected<void, error> begin_snapshot(std::uint64_t covers) override {
+        return log_.begin_snapshot(covers);
+    }
+    expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
+        return log_.add_to_snapshot(part);
+    }
+    expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
+
+private:
+    record_log<Files> log_;
+};
+
+class group_commit {
+public:
+    using error = record_log_error;
+
+    static constexpr std::size_t snapshot_part = std::size_t{1} << 20;
+
+    static constexpr std::size_t most_collected = std::size_t{8} << 20;
+
+    explicit group_commit(any_record_log* log) noexcept;
+    group_commit(const group_commit&) = delete;
+    group_commit& operator=(const group_commit&) = delete;
+    ~group_commit();
+
+    [[nodiscard]] any_record_log& log() noexcept { return *log_; }
+
+    void add(persist_token token, std::span<const std::byte> record);
+
+    void add_snapshot(persist_token covers, std::vector<std::byte> bytes) {
+        add_snapshot(covers, {}, std::move(bytes));
+    }
+
+    void add_snapshot(persist_token covers, std::vector<std::byte> head,
+                      std::vector<std::byte> bytes);
+
+    [[nodiscard]] bool can_begin() const noexcept { return !is_under_way_ && !is_idle(); }
+
+    [[nodiscard]] std::size_t waiting_bytes() const noexcept { return waiting_.bytes.size(); }
+
+    [[nodiscard]] bool is_idle() const noexcept {
+        return !is_under_way_ && waiting_.ends.empty() && !snapshot_.has_value() &&
+               !next_snapshot_.has_value();
+    }
+
+    void begin();
+
+    expected<void, error> write();
+
+    expected<void, error> sync();
+
+    persist_token finish();
+
+private:
+    struct group {
+        std::vector<std::byte> bytes;
+        std::vector<std::size_t> ends;
+        persist_token last = 0;
+
+        void clear() noexcept {
+            bytes.clear();
+            ends.clear();
+        }
+    };
+    struct snapshot {
+        persist_token covers;
+        std::vector<std::byte> head;
+        std::vector<std::byte> bytes;
+        bool takes_token;
+        std::size_t written = 0;
+        bool is_begun = false;
+    };
+
+    expected<void, error> write_records();
+    expected<void, error> write_part(snapshot& s);
+
+    any_record_log* log_;
+    group waiting_;
+    group under_way_;
+    std::size_t appended_ = 0;
+    std::size_t collected_ = 0;
+    std::optional<snapshot> snapshot_;
+    std::optional<snapshot> next_snapshot_;
+    persist_token last_;
+    persist_token durable_;
+    persist_token covered_;
+    bool is_under_way_ = false;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void group_commit::add(persist_token token, std::span<const std::byte> record) {
+    COTERIE_ASSERT(token == last_ + 1);
+    last_ = waiting_.last = token;
+    waiting_.bytes.insert(waiting_.bytes.end(), record.data(), record.data() + record.size());
+    waiting_.ends.push_back(waiting_.bytes.size());
+}
+
+COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
+                                                    std::vector<std::byte> head,
+                                                    std::vector<std::byte> bytes) {
+    COTERIE_ASSERT(0 < covers && covers <= last_ + 1);
+    if (covers < covered_) return;
+    covered_ = covers;
+    const bool takes_token = covers == last_ + 1;
+    if (takes_token) {
+        last_ = covers;
+        waiting_.clear();
+    } else if (next_snapshot_.has_value() && next_snapshot_->takes_token) {
+        return;
+    }
+    next_snapshot_.emplace(snapshot{covers, std::move(head), std::move(bytes), takes_token});
+}
+
+COTERIE_DETAIL_DECL void group_commit::begin() {
+    COTERIE_ASSERT(can_begin());
+    is_under_way_ = true;
+    appended_ = collected_ = 0;
+    if (next_snapshot_.has_value() && (!snapshot_.has_value() || next_snapshot_->takes_token))
+        snapshot_ = std::exchange(next_snapshot_, std::nullopt);
+    if (snapshot_.has_value() && snapshot_->takes_token) return;
+    std::swap(waiting_, under_way_);
+}
+
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_records() {
+    const std::span<const std::byte> all(under_way_.bytes);
+    while (appended_ < under_way_.ends.size()) {
+        if (collected_ >= most_collected) {
+            if (auto written = log_->write(); !written.has_value()) return written;
+            collected_ = 0;
+        }
+        const std::size_t begin = appended_ == 0 ? 0 : under_way_.ends[appended_ - 1];
+        const std::size_t size = under_way_.ends[appended_] - begin;
+        auto number = log_->append(all.subspan(begin, size));
+
+        if (!number.has_value() && number.error().code == record_log_errc::too_much_collected) {
+            if (auto written = log_->write(); !written.has_value()) return written;
+            number = log_->append(all.subspan(begin, size));
+        }
+        if (!number.has_value()) return unexpected(number.error());
+        ++appended_;
+        COTERIE_ASSERT(*number == under_way_.last - (under_way_.ends.size() - appended_));
+        collected_ += size;
+    }
+    return log_->write();
+}
+
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(snapshot& s) {
+    if (!s.is_begun) {
+        if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
+        if (!s.head.empty())
+            if (auto added = log_->add_to_snapshot(s.head); !added.has_value()) return added;
+        s.is_begun = true;
+        s.written = 0;
+    }
+    std::span<const std::byte> part = std::span<const std::byte>(s.bytes).subspan(s.written);
+    if (part.size() > snapshot_part) part = part.first(snapshot_part);
+    auto added = log_->add_to_snapshot(part);
+    if (added.has_value())
+        s.written += part.size();
+    else
+        s.is_begun = false;
+    return added;
+}
+
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write() {
+    COTERIE_ASSERT(is_under_way_);
+    if (auto written = write_records(); !written.has_value()) return written;
+    return snapshot_.has_value() ? write_part(*snapshot_) : expected<void, error>();
+}
+
+COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::sync() {
+    COTERIE_ASSERT(is_under_way_);
+    if (!under_way_.ends.empty()) {
+        if (auto synced = log_->sync(); !synced.has_value()) return synced;
+    }
+    if (!snapshot_.has_value() || snapshot_->written < snapshot_->bytes.size()) return {};
+    auto finished = log_->finish_snapshot();
+    if (!finished.has_value()) snapshot_->is_begun = false;
+    return finished;
+}
+
+COTERIE_DETAIL_DECL persist_token group_commit::finish() {
+    COTERIE_ASSERT(is_under_way_);
+    is_under_way_ = false;
+    if (!under_way_.ends.empty()) durable_ = under_way_.last;
+    under_way_.clear();
+    if (snapshot_.has_value() && snapshot_->written == snapshot_->bytes.size()) {
+        if (durable_ < snapshot_->covers) durable_ = snapshot_->covers;
+        snapshot_.reset();
+    }
+    return durable_;
+}
+
+COTERIE_DETAIL_DECL group_commit::group_commit(any_record_log* log) noexcept
+    : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
+
+COTERIE_DETAIL_DECL group_commit::~group_commit() { delete log_; }
+
+#endif
+
+}
+
+// <coterie/core/host_status.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+enum class host_errc : std::uint8_t {
+
+    name_taken,
+
+    bad_name,
+
+    no_storage,
+
+    storage,
+
+    disk_full,
+
+    bad_record,
+};
+
+[[nodiscard]] constexpr const char* describe(host_errc code) noexcept {
+    switch (code) {
+        case host_errc::name_taken: return "a protocol with this name is already running";
+        case host_errc::bad_name: return "the name of a protocol has 1 to 64 characters";
+        case host_errc::no_storage: return "no storage directory was given";
+        case host_errc::storage: return "cannot read what is stored";
+        case host_errc::disk_full: return "the disk is too full to recover what is stored";
+        case host_errc::bad_record: return "cannot decode what is stored";
+    }
+    return "unknown host error";
+}
+
+struct host_error {
+    host_errc code;
+    std::string detail;
+
+    void append_to(std::string& out) const {
+        out += describe(code);
+        if (!detail.empty()) (out += ": ") += detail;
+    }
+
+    friend bool operator==(const host_error&, const host_error&) = default;
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr bool found_no_room(const record_log_error& why) noexcept {
+    return why.code == record_log_errc::no_space ||
+           (why.code == record_log_errc::files_failed && why.cause == file_errc::no_space);
+}
+
+}
+
+[[nodiscard]] COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why);
+
+struct host_status {
+    std::uint64_t sent = 0;
+    std::uint64_t received = 0;
+    std::uint64_t unknown_protocol = 0;
+    std::uint64_t undecodable = 0;
+    std::uint64_t refused = 0;
+    std::uint64_t overloaded = 0;
+    std::uint64_t groups = 0;
+    bool is_disk_full = false;
+    std::uint64_t exceptions = 0;
+
+    void append_to(std::string& out) const;
+
+    friend bool operator==(const host_status&, const host_status&) = default;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why) {
+    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
+}
+
+COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
+    append_field(out, "sent", sent);
+    append_field(out, "received", received);
+    append_field(out, "unknown_protocol", unknown_protocol);
+    append_field(out, "undecodable", undecodable);
+    append_field(out, "refused", refused);
+    append_field(out, "overloaded", overloaded);
+    append_field(out, "groups", groups);
+    append_field(out, "is_disk_full", is_disk_full);
+    append_field(out, "exceptions", exceptions);
+}
+
+#endif
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/host_traits.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+struct host_traits {
+
+    std::uint64_t boot = 0;
+
+    std::size_t max_message = ~std::size_t{0};
+
+    std::size_t max_record = ~std::size_t{0};
+
+    decode_limits limits{};
+
+    std::uint64_t instance = 0;
+
+    std::size_t max_calls = 65'536;
+
+    std::string_view node{};
+
+    bool has_storage = false;
+
+    bool has_real_time = false;
+};
+
+struct replica_hash {
+    std::uint64_t cluster = 0;
+    std::uint64_t index = 0;
+    bool is_on_disk = false;
+    std::uint64_t hash = 0;
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
+    constexpr std::size_t most = ~std::size_t{0};
+    decode_limits limits;
+    if (max_message <= limits.max_elements) return limits;
+    const std::size_t factor = limits.max_memory / limits.max_elements;
+    limits.max_memory = max_message > most / factor ? most : max_message * factor;
+    limits.max_elements = max_message;
+    if (limits.max_bytes < max_message) limits.max_bytes = max_message;
+    return limits;
+}
+
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/hosted.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+class host;
+
+template <class P>
+concept hostable_protocol =
+    monitored_protocol<P> && std::same_as<typename P::address, std::string> &&
+    versioned<typename P::message> &&
+    (!persistent_protocol<P> ||
+     (recoverable_protocol<P> && versioned<typename P::record> && versioned<typename P::snapshot>));
+
+namespace detail {
+
+struct call_access;
+
+class any_hosted {
+public:
+    any_hosted(const any_hosted&) = delete;
+    any_hosted& operator=(const any_hosted&) = delete;
+    virtual ~any_hosted();
+
+    [[nodiscard]] const std::string& name() const noexcept { return name_; }
+
+protected:
+    any_hosted(host& on, std::string name, const type_tag* type) noexcept;
+
+    [[nodiscard]] steady_time now() const;
+    bool cancel(call_id id);
+
+    void tear();
+
+    [[nodiscard]] std::uint8_t version_of_peer(const std::string& peer, std::uint8_t oldest) const;
+    void set_version_of_peer(const std::string& peer, std::uint8_t version, std::uint8_t oldest);
+
+    using loader = callback<std::optional<std::string>(persist_token, reader&)>;
+    [[nodiscard]] std::optional<host_error> read_log(loader restore, loader replay);
+    [[nodiscard]] std::optional<host_error> repair_log();
+
+    host* host_;
+    std::string name_;
+    group_commit* log_ = nullptr;
+    call_table calls_;
+    persist_token durable_ = 0;
+    bool is_torn_ = false;
+
+private:
+    friend host;
+    friend call_access;
+    friend call_table;
+    friend host_access;
+
+    virtual void step(callback<void()> work) = 0;
+    virtual void wake() = 0;
+    virtual void receive(const std::string& from, channel via, reader& r) = 0;
+    virtual void persisted(persist_token token) = 0;
+    virtual void stream_changed(const std::string& peer, stream_state state) = 0;
+    virtual void met(const std::string& peer) = 0;
+    [[nodiscard]] virtual std::optional<steady_time> next_deadline() const = 0;
+    virtual void append_status(std::string& out) const = 0;
+
+    [[nodiscard]] virtual std::size_t held() const noexcept = 0;
+    [[nodiscard]] virtual bool is_flushed() const = 0;
+    [[nodiscard]] virtual std::optional<replica_hash> hash_replica() = 0;
+
+    using turn = std::pair<steady_time, std::size_t>;
+
+    static constexpr std::size_t most_versions = 4096;
+
+    std::map<std::string, std::size_t, std::less<>> versions_;
+    turn turn_;
+    const type_tag* type_;
+    std::optional<record_log_error> problem_;
+};
+
+inline constexpr decode_limits own_limits = [] {
+    decode_limits limits = stored_limits();
+    limits.written_by = wire_release::commit_ec43dc4;
+    return limits;
+}();
+
+template <class P, class Hosted>
+struct requests_of : calls_of<P, Hosted> {};
+template <class P, class Hosted>
+    requires requires { typename P::template hosted_requests<Hosted>; }
+struct requests_of<P, Hosted> {
+    using type = typename P::template hosted_requests<Hosted>;
+};
+
+template <class Hosted, class Call, class Done>
+class typed_call;
+
+}
+
+template <hostable_protocol P>
+class hosted final : public detail::any_hosted, public detail::requests_of<P, hosted<P>>::type {
+public:
+    using message = typename P::message;
+    using output = typename P::output;
+    using event = std::remove_cvref_t<decltype(std::declval<output&>().events[0].event)>;
+
+    [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
+
+    template <std::invocable<P&, steady_time, typename P::output&> F>
+    decltype(auto) call(F&& f);
+
+    void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
+
+    void subscribe(callback<void(const event&)> listener) {
+        listeners_.emplace(listeners_.size(), std::move(listener));
+    }
+
+    bool cancel(call_id id) { return any_hosted::cancel(id); }
+
+private:
+    friend host;
+    friend detail::call_access;
+    friend detail::call_front<hosted>;
+    friend typename detail::requests_of<P, hosted>::type;
+    template <class Hosted, class Call, class Done>
+    friend class detail::typed_call;
+    static constexpr bool is_persistent = persistent_protocol<P>;
+    using codec_type = versioned_codec<message>;
+
+    hosted(host& on, std::string name, P p)
+        : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
+
+    std::optional<host_error> recover();
+    void step(callback<void()> work) override;
+    void wake() override;
+    void receive(const std::string& from, channel via, reader& r) override;
+    void persisted(persist_token token) override;
+    void stream_changed(const std::string& peer, stream_state state) override;
+    void met(const std::string& peer) override;
+    [[nodiscard]] std::optional<steady_time> next_deadline() const override {
+        return is_started_ ? protocol_.next_deadline() : steady_time::min();
+    }
+    void append_status(std::string& out) const override { protocol_.status().append_to(out); }
+    [[nodiscard]] std::size_t held() const noexcept override {
+        return held_messages_.size() + held_events_.size();
+    }
+    [[nodiscard]] bool is_flushed() const override {
+        if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
+        return true;
+    }
+    [[nodiscard]] std::optional<replica_hash> hash_replica() override {
+        if constexpr (requires { protocol_.hash_replica(); }) return protocol_.hash_replica();
+        return std::nullopt;
+    }
+
+    void start();
+
+    template <class Work>
+    void guard(Work&& work);
+    void tear_unless_intact();
+
+    template <class Call>
+    call_id start_call(Call what, saturated_nanoseconds timeout,
+                       callback<void(typename Call::result)> done) const {
+
+        auto& self = const_cast<hosted&>(*this);
+        return self.call_once(std::move(what), saturating_add(now(), timeout),
+                              [done = std::move(done)](typename Call::result result) mutable {
+                                  if (done) done(std::move(result));
+                              });
+    }
+
+    template <class Call, class Done>
+    call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
+
+    template <class Call, class Done>
+    call_id begin_call(Call what, std::optional<steady_time> deadline, Done done);
+
+    void carry_out();
+    void send_and_tell();
+    void persist();
+    void send(const outgoing<std::string, message>& m);
+    writer begin_packet(std::uint8_t version);
+    void tell(const event& e);
+    void refuse_version(const std::string& from, channel via);
+    [[nodiscard]] std::uint8_t version_for(const std::string& peer) const;
+    void remember_version(const std::string& peer, std::uint8_t newest);
+
+    P protocol_;
+    output out_;
+    output done_;
+    std::vector<outgoing<std::string, message>> held_messages_;
+    std::vector<outgoing_event<event>> held_events_;
+    callback_slot<const event&> handler_;
+
+    std::map<std::size_t, callback<void(const event&)>> listeners_;
+    std::vector<std::byte> packet_;
+    std::vector<std::byte> record_;
+
+    static constexpr std::uint8_t no_message = 0;
+    bool is_started_ = false;
+    int carrying_out_ = 0;
+};
+
+}
+
+// <coterie/core/basic_host.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+class host {
+public:
+
+    static constexpr std::size_t max_protocol_name = 64;
+
+    static constexpr std::size_t max_waiting_records = std::size_t{64} << 20;
+
+    static constexpr std::size_t max_waiting_answers = std::size_t{1} << 18;
+
+    host(const host&) = delete;
+    host& operator=(const host&) = delete;
+    virtual ~host();
+
+    [[nodiscard]] const std::string& name() const noexcept { return name_; }
+
+    [[nodiscard]] std::uint64_t boot() const noexcept { return boot_; }
+
+    [[nodiscard]] virtual steady_time now() const = 0;
+
+    [[nodiscard]] virtual wall_time wall_now() const { return system_clock().now(); }
+
+    [[nodiscard]] auto wall_clock() const noexcept {
+        struct clock {
+            const host* on;
+            [[nodiscard]] wall_time now() const { return on->wall_now(); }
+        };
+        return clock{this};
+    }
+
+    [[nodiscard]] rng& random() noexcept { return random_; }
+
+    [[nodiscard]] virtual std::string address() const = 0;
+
+    virtual bool learn(const std::string& peer, std::string_view address) = 0;
+
+    void on_peer(callback<void(const std::string&)> handler) {
+        peer_handler_.set(std::move(handler));
+    }
+
+    template <hostable_protocol P>
+    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
+
+    template <hostable_protocol P>
+    [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
+
+    template <hostable_protocol P>
+    [[nodiscard]] bool runs(std::string_view protocol_name) const;
+
+    void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
+
+    void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
+
+    template <std::integral Rep, class Period>
+        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
+    void after(std::chrono::duration<Rep, Period> d, callback<void()> f) {
+        set_timer(d, std::move(f));
+    }
+
+    host_timer set_timer(steady_time when, callback<void()> f);
+    host_timer set_timer(saturated_nanoseconds d, callback<void()> f) {
+        return set_timer(saturating_add(now(), d), std::move(f));
+    }
+
+    bool cancel_timer(host_timer timer);
+
+    [[nodiscard]] host_status status() const noexcept;
+
+    [[nodiscard]] bool is_stopped() const noexcept { return is_halted_; }
+
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+
+    [[nodiscard]] std::string storage_problem() const;
+
+    [[nodiscard]] std::string status_text() const;
+
+protected:
+    host(std::string name, std::uint64_t boot, rng random);
+
+    bool receive(const std::string& from, channel via, std::span<const std::byte> packet,
+                 const decode_limits& limits = {});
+
+    void on_alarm();
+
+    void change_stream(const std::string& peer, stream_state state);
+
+    void meet(const std::string& peer);
+
+    [[nodiscard]] bool is_durable() const noexcept;
+
+    [[nodiscard]] bool is_flushed() const;
+
+    template <class Use>
+    void hash_replicas(Use use) {
+        for (detail::any_hosted* p : protocols_)
+            if (const auto hash = p->hash_replica()) use(p->name(), *hash);
+    }
+
+    void refuse_calls(std::string reason);
+
+    void halt(std::string reason);
+
+    void halt_in_destructor();
+
+    template <class UserCode>
+    void run_guarded(UserCode&& code) {
+        detail::try_catch(code, [this] { keep_exception(); });
+    }
+
+    void end_protocols() noexcept;
+
+    void log_drop(const detail::any_hosted* p, detail::host_drop why, const std::string& peer,
+                  const char* reason = nullptr) {
+        if (observer_ != nullptr) observer_->dropped(p, why, peer, reason);
+    }
+
+    [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
+
+    bool wants_labels_ = false;
+
+private:
+    template <hostable_protocol P>
+    friend class hosted;
+    friend detail::any_hosted;
+    friend detail::call_access;
+    friend detail::call_table;
+    friend detail::host_access;
+
+    using timer_map = std::map<host_timer, callback<void()>>;
+
+    virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
+                          std::string_view label) = 0;
+
+    virtual void set_alarm(std::optional<steady_time> when) = 0;
+
+    virtual expected<any_record_log*, host_error> open_log(const std::string& protocol_name) = 0;
+
+    virtual void write_group(group_commit& group,
+                             callback<void(const expected<void, record_log_error>&)> done) = 0;
+
+    virtual void on_storage_failure(const record_log_error& error) = 0;
+
+    [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
+
+    virtual void append_status(std::string&  ) const {}
+
+    virtual void take_members(const std::string&  ,
+                              std::vector<std::string>&&  ) {}
+
+    virtual void expect_address_gossip() {}
+
+    virtual void on_protocol_failure() {}
+
+    virtual void rethrow_later(callback<void()> rethrow);
+
+    virtual void assert_own_thread() const {}
+
+    void keep_exception();
+    void rethrow_next();
+    void halt_on_failure(std::string reason);
+    void defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay);
+    void complete_deferred_calls();
+    [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
+    void run_timers(steady_time time);
+    void wake_protocols(steady_time time);
+    [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
+    void adopt(detail::any_hosted* p);
+    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
+                                         const detail::type_tag& type) const;
+    void store(detail::any_hosted& p);
+    void write(detail::any_hosted& p);
+    void finish_store(detail::any_hosted& p, const expected<void, record_log_error>& result);
+    void schedule(detail::any_hosted& p);
+    void arm();
+    [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
+
+    static constexpr std::chrono::milliseconds disk_full_retry{100};
+
+    std::string name_;
+    std::uint64_t boot_;
+    rng random_;
+    host_status status_;
+    std::vector<detail::any_hosted*> protocols_;
+
+    std::map<std::string, std::size_t, std::less<>> places_;
+    std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
+    std::vector<detail::any_hosted*> due_;
+    timer_map timers_;
+    timer_map::node_type spare_timer_;
+    std::uint64_t last_timer_ = 0;
+
+    std::uint64_t last_call_ = 0;
+    callback_slot<const std::string&> peer_handler_;
+    std::optional<steady_time> alarm_;
+    detail::host_observer* observer_ = nullptr;
+
+    std::vector<detail::any_hosted*> deferring_;
+    steady_time deferred_until_ = steady_time::max();
+
+    std::vector<callback<void()>> thrown_;
+    std::optional<std::string> stop_reason_;
+    std::string failure_;
+    bool is_halted_ = false;
+};
+
+}
+
+// <coterie/core/detail/counted_scope.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+class counted_scope {
+public:
+    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
+    counted_scope(const counted_scope&) = delete;
+    counted_scope& operator=(const counted_scope&) = delete;
+    ~counted_scope() { --*count_; }
+
+private:
+    int* count_;
+};
+
+}
+
+// <coterie/core/impl/call_table.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL call_table::call_table(host& on, any_hosted& owner) noexcept
+    : host_(&on), owner_(&owner) {}
+
+COTERIE_DETAIL_DECL call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
+    const std::uint64_t serial = ++host_->last_call_;
+    taken_call taken =
+        waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
+    any_call::next_step awaited;
+    if (host_->stop_reason_.has_value()) {
+        call->fail(call_errc::stopped, false, *host_->stop_reason_);
+    } else if (deadline.has_value() && *deadline <= host_->now()) {
+        call->fail(call_errc::timed_out, false, {});
+    } else if (deadline.has_value() && waiting_.size() >= host_->traits().max_calls) {
+        call->fail(call_errc::overloaded, false, {});
+    } else {
+        awaited = call->advance();
+    }
+    if (!awaited.has_value()) {
+        defer(std::move(taken),
+              call->has_succeeded() ? std::chrono::milliseconds(0) : refusal_delay);
+        return {};
+    }
+    awaited->serial = serial;
+    taken.key() = *awaited;
+    wait(std::move(taken), *awaited);
+    return *awaited;
+}
+
+COTERIE_DETAIL_DECL void call_table::wait(taken_call taken, call_id awaited) {
+    const call_id id{awaited.series, awaited.number, taken.key().serial};
+    if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
+    entry& e = taken.mapped();
+    host_->cancel_timer(e.timer);
+    steady_time wake_at = e.deadline.value_or(steady_time::max());
+    if (is_polled(id)) {
+
+        const auto slowdown = static_cast<std::int64_t>(1 + waiting_.size() / 1'000);
+        wake_at = std::min(wake_at, saturating_add(host_->now(), slowdown * poll_interval));
+    }
+    if (wake_at != steady_time::max())
+        e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
+    waiting_.insert(std::move(taken));
+}
+
+COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* event) {
+    const auto series = static_cast<std::uint8_t>(to.series);
+
+    const std::uint64_t last_serial = host_->last_call_;
+    bool is_taken = false;
+    call_id id{.series = series, .number = to.first};
+    for (auto at = waiting_.upper_bound(id); at != waiting_.end(); at = waiting_.upper_bound(id)) {
+        id = at->first;
+        if (id.series != series || id.number > to.last) break;
+        if (id.serial > last_serial) continue;
+        taken_call taken = waiting_.extract(at);
+        any_call* const call = taken.mapped().call;
+        any_call::next_step awaited;
+        const auto fail = [&] {
+            call->fail(call_errc::exception, true, current_exception_text());
+            host_->keep_exception();
+        };
+        if (call != nullptr) try_catch([&] { awaited = call->take(event); }, fail);
+
+        is_taken = is_taken || !awaited.has_value() || is_polled(*awaited);
+        if (awaited.has_value())
+            wait(std::move(taken), *awaited);
+        else if (call != nullptr)
+            complete(std::move(taken));
+    }
+    return is_taken && !to.is_shared;
+}
+
+COTERIE_DETAIL_DECL void call_table::on_timer(call_id id) {
+
+    const auto at = waiting_.find(id);
+    if (at == waiting_.end()) return;
+    taken_call taken;
+    owner_->step([&] {
+        if (at->second.deadline <= host_->now())
+            taken = give_up(at, call_errc::timed_out);
+        else if (const any_call::next_step awaited = at->second.call->advance())
+            wait(waiting_.extract(at), *awaited);
+        else
+            taken = waiting_.extract(at);
+    });
+    if (!taken.empty()) complete(std::move(taken));
+}
+
+COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
+    const auto moved = moved_.find(id.serial);
+    const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
+    if (at == waiting_.end() || at->second.call == nullptr) return false;
+
+    const counted_scope inside(beginnings);
+    owner_->step([&] { defer(give_up(at, call_errc::cancelled), {}); });
+    return true;
+}
+
+COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
+    const call_id id = at->first;
+    const abandoned outcome = at->second.call->abandon();
+    at->second.call->fail(why, outcome != abandoned::never_sent, {});
+    taken_call taken = waiting_.extract(at);
+
+    if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
+    return taken;
+}
+
+COTERIE_DETAIL_DECL void call_table::stop() {
+    for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
+        taken_call taken = waiting_.extract(at);
+        if (taken.mapped().call == nullptr) continue;
+        taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
+        deferred_.push_back(std::move(taken));
+    }
+    if (beginnings > 0) return host_->defer_calls(*owner_, {});
+    complete_deferred();
+}
+
+COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
+    std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
+    std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
+}
+
+COTERIE_DETAIL_DECL void call_table::retire(taken_call& taken) {
+    host_->cancel_timer(taken.mapped().timer);
+    moved_.erase(taken.key().serial);
+}
+
+COTERIE_DETAIL_DECL void call_table::complete(taken_call taken) {
+    if (beginnings > 0) return defer(std::move(taken), {});
+    retire(taken);
+    host_->run_guarded([&] { taken.mapped().call->complete(); });
+}
+
+COTERIE_DETAIL_DECL void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
+    retire(taken);
+    deferred_.push_back(std::move(taken));
+    if (deferred_.size() == 1) host_->defer_calls(*owner_, delay);
+}
+
+COTERIE_DETAIL_DECL void call_table::complete_deferred() {
+    for (const taken_call& taken : std::exchange(deferred_, {}))
+        host_->run_guarded([&] { taken.mapped().call->complete(); });
+}
+
+#endif
+
+}
+
+// <coterie/core/impl/host_failures.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void host::keep_exception() {
+    ++status_.exceptions;
+#ifdef __cpp_exceptions
+    rethrow_later([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
+#endif
+    if (has_log()) observer_->threw(nullptr, detail::current_exception_text());
+}
+
+COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
+    thrown_.push_back(std::move(rethrow));
+    arm();
+}
+
+COTERIE_DETAIL_DECL void host::rethrow_next() {
+    callback<void()> rethrow = std::move(thrown_.front());
+    thrown_.erase(thrown_.begin());
+    arm();
+    rethrow();
+}
+
+COTERIE_DETAIL_DECL void host::refuse_calls(std::string reason) {
+    if (!is_halted_) stop_reason_ = std::move(reason);
+}
+
+COTERIE_DETAIL_DECL void host::halt(std::string reason) {
+    refuse_calls(std::move(reason));
+    if (std::exchange(is_halted_, true)) return;
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
+    arm();
+}
+
+COTERIE_DETAIL_DECL void host::halt_on_failure(std::string reason) {
+    failure_ = reason;
+    halt(std::move(reason));
+}
+
+COTERIE_DETAIL_DECL void host::halt_in_destructor() {
+    for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
+    if (is_halted_)
+        complete_deferred_calls();
+    else
+        halt("the host was destroyed");
+}
+
+#endif
+
+}
+
+// <coterie/core/impl/host_protocols.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <hostable_protocol P>
+expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
+    assert_own_thread();
+    if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
+    group_commit* log = nullptr;
+    if constexpr (persistent_protocol<P>) {
+        const auto opened = open_log(std::string(protocol_name));
+        constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
+        if (opened.has_value()) {
+            log = new group_commit(*opened);
+        } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
+            return unexpected(opened.error());
+        }
+    }
+    if constexpr (requires { p.run_on(host_traits()); }) {
+        const host_traits told = traits_for(protocol_name, log, detail::tag_of<P>);
+        detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
+    }
+    auto* const added = detail::on_exception(
+        [&] { return new hosted<P>(*this, std::string(protocol_name), std::move(p)); },
+        [&] { delete log; });
+    added->log_ = log;
+    if constexpr (persistent_protocol<P>) {
+
+        auto bad = detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
+        if (bad.has_value()) {
+            delete added;
+            return unexpected(*std::move(bad));
+        }
+    }
+    if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
+    adopt(added);
+    return added;
+}
+
+template <hostable_protocol P>
+hosted<P>* host::find(std::string_view protocol_name) const {
+    detail::any_hosted* const found = find_any(protocol_name);
+    if (found == nullptr) return nullptr;
+    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
+    return static_cast<hosted<P>*>(found);
+}
+
+template <hostable_protocol P>
+bool host::runs(std::string_view protocol_name) const {
+    const detail::any_hosted* const found = find_any(protocol_name);
+    return found != nullptr && detail::is_tag_of<P>(*found->type_);
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host::host(std::string name, std::uint64_t boot, rng random)
+    : name_(std::move(name)), boot_(boot), random_(random) {}
+
+COTERIE_DETAIL_DECL host::~host() {
+    end_protocols();
+    delete observer_;
+}
+
+COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
+    std::string_view protocol_name) const {
+    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
+        return host_error{host_errc::bad_name, std::string(protocol_name)};
+    if (find_any(protocol_name) != nullptr)
+        return host_error{host_errc::name_taken, std::string(protocol_name)};
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
+    p->turn_ = {steady_time::min(), protocols_.size()};
+    protocols_.push_back(p);
+    places_[p->name_] = p->turn_.second;
+    deadlines_.emplace(p->turn_, p);
+    arm();
+}
+
+COTERIE_DETAIL_DECL host_status host::status() const noexcept {
+    host_status all = status_;
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_;
+            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
+            all.is_disk_full = true;
+    return all;
+}
+
+COTERIE_DETAIL_DECL std::string host::storage_problem() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
+    return {};
+}
+
+COTERIE_DETAIL_DECL std::string host::status_text() const {
+    std::string text = "host ";
+    status().append_to(text);
+    append_status(text);
+    for (const detail::any_hosted* p : protocols_) {
+        ((text += '\n') += p->name_) += ' ';
+        p->append_status(text);
+    }
+    return text;
+}
+
+COTERIE_DETAIL_DECL host_traits host::traits_for(std::string_view protocol_name, group_commit* log,
+                                                 const detail::type_tag& type) const {
+    const auto less = [](std::size_t limit, std::size_t header) {
+        return limit < header ? 0 : limit - header;
+    };
+    host_traits told = traits();
+    told.limits.written_by = wire_release::commit_ec43dc4;
+
+    told.max_message = less(told.max_message, protocol_name.size() + 3);
+    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
+    told.node = name_;
+    told.has_storage = log != nullptr;
+    for (const detail::any_hosted* other : protocols_)
+        told.instance += detail::is_same_type(type, *other->type_);
+    return told;
+}
+
+COTERIE_DETAIL_DECL detail::any_hosted* host::find_any(
+    std::string_view protocol_name) const noexcept {
+    const auto found = places_.find(protocol_name);
+    return found == places_.end() ? nullptr : protocols_[found->second];
+}
+
+COTERIE_DETAIL_DECL void host::end_protocols() noexcept {
+    places_.clear();
+    deadlines_.clear();
+    deferring_.clear();
+    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
+
+    std::exchange(timers_, {});
+}
+
+COTERIE_DETAIL_DECL bool host::is_durable() const noexcept {
+    for (const detail::any_hosted* p : protocols_)
+        if (p->log_ != nullptr && !p->log_->is_idle()) return false;
+    return true;
+}
+
+COTERIE_DETAIL_DECL bool host::is_flushed() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (!p->is_flushed()) return false;
+    return true;
+}
+
+#endif
+
+}
+
+// <coterie/core/impl/host_timers.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL host_timer host::set_timer(steady_time when, callback<void()> f) {
+    assert_own_thread();
+    const host_timer timer{when, ++last_timer_};
+
+    if (spare_timer_.empty()) {
+        timers_.emplace_hint(timers_.end(), timer, std::move(f));
+    } else {
+        spare_timer_.key() = timer;
+        spare_timer_.mapped() = std::move(f);
+        timers_.insert(timers_.end(), std::move(spare_timer_));
+    }
+    arm();
+    return timer;
+}
+
+COTERIE_DETAIL_DECL bool host::cancel_timer(host_timer timer) {
+    if (timer.serial == 0) return false;
+    assert_own_thread();
+    const auto at = timers_.find(timer);
+    if (at == timers_.end()) return false;
+
+    const callback<void()> cancelled = take_timer(at);
+    arm();
+    return true;
+}
+
+COTERIE_DETAIL_DECL callback<void()> host::take_timer(timer_map::iterator at) {
+    spare_timer_ = timers_.extract(at);
+    return std::move(spare_timer_.mapped());
+}
+
+COTERIE_DETAIL_DECL void host::on_alarm() {
+    assert_own_thread();
+    const steady_time time = now();
+    alarm_.reset();
+    if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
+    run_timers(time);
+    wake_protocols(time);
+    if (has_log()) observer_->woke();
+    arm();
+    if (!thrown_.empty()) rethrow_next();
+}
+
+COTERIE_DETAIL_DECL void host::run_timers(steady_time time) {
+    std::size_t due = 0;
+    for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
+    for (; due > 0 && !is_halted_; --due) {
+        if (timers_.empty() || timers_.begin()->first.when > time) return;
+        run_guarded(take_timer(timers_.begin()));
+    }
+}
+
+COTERIE_DETAIL_DECL void host::wake_protocols(steady_time time) {
+    due_.clear();
+    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
+        due_.push_back(at->second);
+    for (detail::any_hosted* p : due_)
+        if (!is_halted_) p->wake();
+}
+
+COTERIE_DETAIL_DECL void host::defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay) {
+    deferring_.push_back(&p);
+    deferred_until_ = std::min(deferred_until_, saturating_add(now(), delay));
+    arm();
+}
+
+COTERIE_DETAIL_DECL void host::complete_deferred_calls() {
+    deferred_until_ = steady_time::max();
+    for (detail::any_hosted* p : std::exchange(deferring_, {})) p->calls_.complete_deferred();
+}
+
+COTERIE_DETAIL_DECL void host::schedule(detail::any_hosted& p) {
+    const steady_time due = p.next_deadline().value_or(steady_time::max());
+    if (due == p.turn_.first || deadlines_.empty()) return;
+    auto entry = deadlines_.extract(p.turn_);
+    entry.key().first = p.turn_.first = due;
+    deadlines_.insert(std::move(entry));
+}
+
+COTERIE_DETAIL_DECL void host::arm() {
+    steady_time due = thrown_.empty() ? deferred_until_ : now();
+    if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
+    if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
+    const auto next = due == steady_time::max() ? std::nullopt : std::optional(due);
+    if (next == alarm_) return;
+    alarm_ = next;
+    set_alarm(next);
+}
+
+#endif
+
+}
+
+// <coterie/core/detail/typed_call.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class Hosted, class Call, class Done>
+class typed_call final : public any_call {
+public:
+    typed_call(Hosted& hosted, Call call, Done done)
+        : hosted_(&hosted), call_(std::move(call)), done_(std::move(done)) {}
+
+    next_step advance() override {
+        if constexpr (is_polled) {
+            return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
+        } else {
+            auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
+            if (!number.has_value()) return conclude(unexpected(std::move(number.error())));
+            request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
+            return request_;
+        }
+    }
+
+    next_step take([[maybe_unused]] const void* event) override {
+        if constexpr (is_polled)
+            return request_;
+        else
+            return conclude(
+                call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
+    }
+
+    [[nodiscard]] bool has_succeeded() const noexcept override {
+        return result_.has_value() && result_->has_value();
+    }
+
+    abandoned abandon() override {
+        auto& protocol = hosted_->protocol_;
+        const std::uint64_t number = request_.number;
+        if (!is_polled && request_ == call_id()) return abandoned::never_sent;
+        if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
+            return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
+        else
+            return is_polled ? abandoned::forgotten : abandoned::in_flight;
+    }
+
+    void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
+        error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
+
+        if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
+        result_.emplace(unexpect, std::move(why));
+    }
+
+    void complete() override {
+        if (result_.has_value()) done_(*std::move(result_));
+    }
+
+private:
+    using error = typename Call::error;
+    using result = typename Call::result;
+    static constexpr bool is_polled = Call::series == call_series::polled;
+
+    next_step conclude(std::optional<result> found) {
+        if (!found.has_value()) return request_;
+        const result& outcome = result_.emplace(*std::move(found));
+        if constexpr (requires { call_.can_retry(outcome.error()); }) {
+            if (!outcome.has_value() && call_.can_retry(outcome.error())) return request_ = {};
+        }
+        return std::nullopt;
+    }
+
+    Hosted* hosted_;
+    Call call_;
+    Done done_;
+    call_id request_;
+    std::optional<result> result_;
+};
+
+}
+
+// <coterie/core/impl/hosted_calls.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <hostable_protocol P>
+template <std::invocable<P&, steady_time, typename P::output&> F>
+decltype(auto) hosted<P>::call(F&& f) {
+    host_->assert_own_thread();
+    start();
+    const auto invoke = [&]() -> decltype(auto) {
+        return std::forward<F>(f)(protocol_, now(), out_);
+    };
+    const auto go_on = [this] {
+        tear_unless_intact();
+        carry_out();
+    };
+    if constexpr (std::is_void_v<std::invoke_result_t<F, P&, steady_time, output&>>) {
+        detail::on_exception(invoke, go_on);
+        carry_out();
+    } else {
+        auto result = detail::on_exception(invoke, go_on);
+        carry_out();
+        return result;
+    }
+}
+
+template <hostable_protocol P>
+void hosted<P>::tear_unless_intact() {
+    if constexpr (requires { protocol_.is_intact(); }) {
+        if (!protocol_.is_intact()) tear();
+    }
+}
+
+template <hostable_protocol P>
+template <class Work>
+void hosted<P>::guard(Work&& work) {
+    if (is_torn_) return;
+    detail::try_catch(work, [this] {
+        host_->keep_exception();
+        tear();
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::start() {
+    if (is_started_) return;
+    is_started_ = true;
+    guard([this] {
+        protocol_.start(now(), out_);
+        persist();
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::step(callback<void()> work) {
+    start();
+    if (host_->is_halted_) return;
+    guard(work);
+    carry_out();
+}
+
+template <hostable_protocol P>
+void hosted<P>::wake() {
+    const steady_time time = now();
+    const std::optional<steady_time> due = next_deadline();
+    if (!due.has_value() || *due > time) return host_->schedule(*this);
+    step([this, time, ticks = is_started_] {
+        if (ticks) protocol_.tick(time, out_);
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::stream_changed(const std::string& peer, stream_state state) {
+    if constexpr (stream_protocol<P>)
+        step([&] { protocol_.stream_changed(peer, state, now(), out_); });
+}
+
+template <hostable_protocol P>
+void hosted<P>::met(const std::string& peer) {
+    if constexpr (peer_protocol<P>) step([&] { protocol_.met(peer, now(), out_); });
+}
+
+template <hostable_protocol P>
+template <class Call, class Done>
+call_id hosted<P>::begin_call(Call what, std::optional<steady_time> deadline, Done done) {
+
+    if constexpr (is_persistent) {
+        if (out_.snapshot.has_value()) guard([this] { persist(); });
+    }
+    return calls_.begin(
+        new detail::typed_call<hosted, Call, Done>(*this, std::move(what), std::move(done)),
+        deadline);
+}
+
+template <hostable_protocol P>
+template <class Call, class Done>
+call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Done done) {
+    host_->assert_own_thread();
+    const detail::counted_scope beginning(calls_.beginnings);
+    return call([&](P&, steady_time, output&) {
+        return begin_call(std::move(what), deadline, std::move(done));
+    });
+}
+
+inline steady_time detail::any_hosted::now() const { return host_->now(); }
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL detail::any_hosted::any_hosted(host& on, std::string name,
+                                                   const type_tag* type) noexcept
+    : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
+
+COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() { delete log_; }
+
+COTERIE_DETAIL_DECL bool detail::any_hosted::cancel(call_id id) {
+    host_->assert_own_thread();
+    return calls_.cancel(id);
+}
+
+COTERIE_DETAIL_DECL void detail::any_hosted::tear() {
+    is_torn_ = true;
+    if (host_->is_halted_) return;
+    const std::string what = current_exception_text();
+    if (host_->has_log()) host_->observer_->threw(this, what);
+    host_->halt_on_failure("an exception has left the state of " + name_ + " unknown: " + what);
+    host_->on_protocol_failure();
+}
+
+#endif
+
+}
+
+// <coterie/core/impl/hosted_messages.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <hostable_protocol P>
+void hosted<P>::receive(const std::string& from, channel via, reader& r) {
+    const std::uint8_t newest = r.version(0xFF);
+    const std::uint8_t version = r.version(0xFF);
+    if (r.ok() && (version < codec_type::oldest || version > codec_type::newest)) {
+        const std::uint8_t before = version_for(from);
+        remember_version(from, newest);
+        if (version != no_message) return refuse_version(from, via);
+
+        if (via == channel::stream && version_for(from) != before)
+            stream_changed(from, stream_state::broken);
+        return;
+    }
+
+    std::optional<expected<message, decode_error>> m;
+    if (r.ok()) host_->run_guarded([&] { m.emplace(codec_type::decode(r, version)); });
+    if (!m.has_value() || !m->has_value() || !r.finish()) {
+        ++host_->status_.undecodable;
+        return host_->log_drop(this, detail::host_drop::undecodable, from);
+    }
+    ++host_->status_.received;
+    remember_version(from, newest);
+    const message& decoded = **m;
+    step([&] {
+        const auto taken = protocol_.receive(from, decoded, now(), out_);
+        if (taken.has_value()) return;
+        ++host_->status_.refused;
+        const char* reason = nullptr;
+        if constexpr (described_enum<typename P::error>) reason = describe(taken.error());
+        host_->log_drop(this, detail::host_drop::refused, from, reason);
+    });
+}
+
+template <hostable_protocol P>
+void hosted<P>::refuse_version(const std::string& from, channel via) {
+    ++host_->status_.undecodable;
+    host_->log_drop(this, detail::host_drop::other_version, from);
+    {
+        const detail::counted_scope carrying(carrying_out_);
+        (void)begin_packet(no_message);
+        host_->transmit(from, via, packet_, host_->wants_labels_ ? name_ + " versions" : "");
+    }
+    carry_out();
+}
+
+template <hostable_protocol P>
+std::uint8_t hosted<P>::version_for(const std::string& peer) const {
+    if constexpr (codec_type::oldest < codec_type::newest)
+        return version_of_peer(peer, codec_type::oldest);
+    return codec_type::oldest;
+}
+
+template <hostable_protocol P>
+void hosted<P>::remember_version(const std::string& peer, std::uint8_t newest) {
+    if constexpr (codec_type::oldest < codec_type::newest)
+        set_version_of_peer(peer, std::min(newest, std::uint8_t{codec_type::newest}),
+                            codec_type::oldest);
+}
+
+template <hostable_protocol P>
+writer hosted<P>::begin_packet(std::uint8_t version) {
+    packet_.clear();
+    writer w(packet_);
+    w.string(name_);
+    w.version(codec_type::newest);
+    w.version(version);
+    return w;
+}
+
+template <hostable_protocol P>
+void hosted<P>::send(const outgoing<std::string, message>& m) {
+    std::uint8_t version = version_for(m.to);
+    if constexpr (requires { codec_type::version_of(m.message); })
+        version = codec_type::version_of(m.message);
+    writer w = begin_packet(version);
+    codec_type::encode(w, m.message, version);
+    std::string label;
+    if (host_->wants_labels_) {
+        label = name_;
+        if constexpr (text_form<message>) (label += ' ') += to_string(m.message);
+    }
+    ++host_->status_.sent;
+    host_->transmit(m.to, m.via, packet_, label);
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
+                                       std::span<const std::byte> packet,
+                                       const decode_limits& limits) {
+    if (is_halted_) return true;
+    decode_limits named = limits;
+    named.written_by = wire_release::commit_ec43dc4;
+    reader r(packet, named);
+    const std::string_view protocol_name = r.string();
+    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
+    if (p == nullptr) {
+        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
+        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
+                 from);
+    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
+                                      p->held() > max_waiting_answers)) {
+        ++status_.overloaded;
+        log_drop(p, detail::host_drop::overloaded, from);
+        return false;
+    } else {
+        p->receive(from, via, r);
+    }
+    return true;
+}
+
+COTERIE_DETAIL_DECL void host::meet(const std::string& peer) {
+    if (is_halted_) return;
+    if (has_log()) observer_->met(peer);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
+    run_guarded([&] { peer_handler_(peer); });
+}
+
+COTERIE_DETAIL_DECL void host::change_stream(const std::string& peer, stream_state state) {
+    if (has_log()) observer_->stream_changed(peer, state);
+    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
+}
+
+COTERIE_DETAIL_DECL std::uint8_t detail::any_hosted::version_of_peer(const std::string& peer,
+                                                                     std::uint8_t oldest) const {
+    const auto known = versions_.find(peer);
+    return known == versions_.end() ? oldest : static_cast<std::uint8_t>(known->second);
+}
+
+COTERIE_DETAIL_DECL void detail::any_hosted::set_version_of_peer(const std::string& peer,
+                                                                 std::uint8_t version,
+                                                                 std::uint8_t oldest) {
+    if (version <= oldest) {
+        versions_.erase(peer);
+    } else {
+        if (versions_.size() >= most_versions) versions_.clear();
+        versions_[peer] = version;
+    }
+}
+
+#endif
+
+}
+
+// <coterie/core/impl/hosted_output.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+namespace detail {
+
+template <class List, class T, class Use>
+void pass_or_hold(List& all, persist_token durable, std::vector<T>& held, Use use) {
+    for (T& x : all) {
+        if (x.after <= durable) {
+            use(x);
+        } else {
+            held.push_back(std::move(x));
+        }
+    }
+}
+
+template <class T, class Use>
+void release(std::vector<T>& held, persist_token durable, Use use) {
+    std::size_t kept = 0;
+    for (std::size_t i = 0; i < held.size(); ++i) {
+        if (held[i].after <= durable) {
+            use(held[i]);
+        } else if (kept++ != i) {
+            held[kept - 1] = std::move(held[i]);
+        }
+    }
+    while (held.size() > kept) held.pop_back();
+}
+
+}
+
+template <hostable_protocol P>
+void hosted<P>::carry_out() {
+    guard([this] {
+        persist();
+
+        if constexpr (member_protocol<P>) {
+            if (auto names = protocol_.take_changed_members())
+                host_->take_members(name_, *std::move(names));
+        }
+        host_->schedule(*this);
+        if (carrying_out_ > 0) return;
+        send_and_tell();
+        host_->arm();
+    });
+
+    if (is_torn_) out_.clear();
+}
+
+template <hostable_protocol P>
+void hosted<P>::send_and_tell() {
+    const detail::counted_scope carrying(carrying_out_);
+    while (!out_.messages.empty() || !out_.events.empty()) {
+        done_.clear();
+        std::swap(out_, done_);
+        if constexpr (requires { done_.addresses; }) {
+            for (const peer_address& a : done_.addresses) host_->learn(a.peer, a.address);
+        }
+        if (host_->has_log())
+            for (const auto& e : done_.events) detail::observe(*host_->observer_, *this, e.event);
+        detail::pass_or_hold(done_.messages, durable_, held_messages_,
+                             [this](const auto& m) { send(m); });
+        detail::pass_or_hold(done_.events, durable_, held_events_,
+                             [this](const auto& e) { tell(e.event); });
+    }
+}
+
+template <hostable_protocol P>
+void hosted<P>::persisted(persist_token token) {
+    durable_ = token;
+    guard([&] {
+        const detail::counted_scope carrying(carrying_out_);
+        detail::release(held_messages_, token, [this](const auto& m) { send(m); });
+        detail::release(held_events_, token, [this](const auto& e) { tell(e.event); });
+    });
+    if constexpr (is_persistent) step([&] { protocol_.persisted(token, now(), out_); });
+}
+
+template <hostable_protocol P>
+void hosted<P>::tell(const event& e) {
+    for (auto& listener : listeners_) host_->run_guarded([&] { listener.second(e); });
+    if constexpr (requires { this->responses_in(e); }) {
+        const auto responses = this->responses_in(e);
+        if (responses.has_value() && calls_.respond(*responses, &e)) return;
+    }
+    host_->run_guarded([&] { handler_(e); });
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/detail/failure_of.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class Error>
+void append_cause(std::string& out, [[maybe_unused]] const Error& error) {
+    if constexpr (text_form<Error>)
+        out.append(": ").append(coterie::to_string(error));
+    else if constexpr (std::convertible_to<const Error&, std::string_view>)
+        out.append(": ").append(std::string_view(error));
+    else if constexpr (std::same_as<Error, std::errc>)
+        out.append(": ").append(std::make_error_code(error).message());
+    else if constexpr (requires { out.append(error.message()); })
+        out.append(": ").append(error.message());
+}
+
+template <class Call>
+[[nodiscard]] std::optional<std::string> failure_of([[maybe_unused]] const char* name, Call call) {
+    if constexpr (std::is_void_v<decltype(call())>) {
+        call();
+        return std::nullopt;
+    } else {
+        const auto& result = call();
+        if (detail::is_success(result)) return std::nullopt;
+        std::string text = std::string(name).append(" failed");
+        if constexpr (is_std_expected<std::remove_cvref_t<decltype(result)>>)
+            detail::append_cause(text, result.error());
+        else
+            detail::append_cause(text, result);
+        return text;
+    }
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/impl/hosted_records.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+namespace detail {
+
+template <class Error>
+std::string refusal_of(std::string what, const Error& error) {
+    error.append_to(what);
+    return what;
+}
+
+}
+
+template <hostable_protocol P>
+std::optional<host_error> hosted<P>::recover() {
+    if (log_ == nullptr) return std::nullopt;
+    const auto restore = [this](persist_token covered, reader& r) -> std::optional<std::string> {
+        const auto found = decode_version<typename P::snapshot>(r);
+        if (!found.has_value()) return detail::refusal_of("snapshot: ", found.error());
+        if (!r.finish()) return detail::refusal_of("snapshot: ", r.error());
+        if constexpr (requires { protocol_.try_restore(covered, *found); }) {
+            const auto restored = protocol_.try_restore(covered, *found);
+            if (restored.has_value()) return std::nullopt;
+            return detail::refusal_of("state in the snapshot: ", restored.error());
+        } else {
+            return detail::failure_of(
+                "restore", [&]() -> decltype(auto) { return protocol_.restore(covered, *found); });
+        }
+    };
+    const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
+        const auto found = decode_version<typename P::record>(r);
+        if (!found.has_value()) return detail::refusal_of("", found.error());
+        if (!r.finish()) return detail::refusal_of("", r.error());
+        return detail::failure_of(
+            "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
+    };
+    if (auto bad = read_log(restore, replay)) return bad;
+    if constexpr (requires { protocol_.storage_problem(); }) {
+        if (std::string why = protocol_.storage_problem(); !why.empty())
+            return host_error{host_errc::storage, std::move(why)};
+    }
+
+    return repair_log();
+}
+
+namespace detail {
+
+struct snapshot_encoding {
+    std::vector<std::byte> head;
+    std::vector<std::byte> bytes;
+};
+
+template <class T>
+concept has_trailing_bytes =
+    std::same_as<decltype(codec<T>::trailing_bytes), std::vector<std::byte> T::* const>;
+
+template <class Snapshot>
+snapshot_encoding encode_snapshot(Snapshot& snapshot) {
+    snapshot_encoding encoded;
+    if constexpr (has_trailing_bytes<Snapshot>) {
+        std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
+        if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
+    }
+    const bool is_moved = !encoded.bytes.empty();
+    writer w(is_moved ? encoded.head : encoded.bytes);
+    encode_newest(w, snapshot);
+    if (is_moved) {
+        encoded.head.pop_back();
+        w.varint(encoded.bytes.size());
+    }
+    return encoded;
+}
+
+}
+
+template <hostable_protocol P>
+void hosted<P>::persist() {
+    if constexpr (is_persistent) {
+        if (out_.records.empty() && !out_.snapshot.has_value()) return;
+        for (const auto& request : out_.records) {
+            record_.clear();
+            writer w(record_);
+            encode_newest(w, request.record);
+            log_->add(request.token, record_);
+        }
+        out_.records.clear();
+        if (out_.snapshot.has_value()) {
+            auto [head, bytes] = detail::encode_snapshot(out_.snapshot->snapshot);
+            if (host_->has_log())
+                host_->observer_->took_snapshot(*this, head.size() + bytes.size());
+            log_->add_snapshot(out_.snapshot->covers, std::move(head), std::move(bytes));
+            out_.snapshot.reset();
+        }
+        host_->store(*this);
+    }
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::read_log(loader restore,
+                                                                           loader replay) {
+    any_record_log& log = log_->log();
+    if (log.covered() > 0) {
+        const auto bytes = log.read_snapshot();
+        if (!bytes.has_value()) return storage_error(bytes.error());
+        reader r(*bytes, own_limits);
+        if (const auto why = restore(log.covered(), r))
+            return host_error{host_errc::bad_record, *why};
+    }
+    std::string bad;
+    const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
+        reader r(record, own_limits);
+        if (const auto why = replay(number, r))
+            bad = "record " + std::to_string(number) + ": " + *why;
+        return bad.empty();
+    });
+    if (!bad.empty()) return host_error{host_errc::bad_record, std::move(bad)};
+    if (!read.has_value()) return storage_error(read.error());
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::repair_log() {
+    any_record_log& log = log_->log();
+    if (const auto repaired = log.repair(); !repaired.has_value())
+        return storage_error(repaired.error());
+    durable_ = log.next() - 1;
+    return std::nullopt;
+}
+
+COTERIE_DETAIL_DECL void host::store(detail::any_hosted& p) {
+    if (is_halted_ || !p.log_->can_begin()) return;
+    p.log_->begin();
+    write(p);
+}
+
+COTERIE_DETAIL_DECL void host::write(detail::any_hosted& p) {
+    write_group(*p.log_, [this, &p](const auto& result) {
+        if (!is_halted_) finish_store(p, result);
+    });
+}
+
+COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
+                                            const expected<void, record_log_error>& result) {
+    if (has_log() && (p.problem_.has_value() || !result.has_value()))
+        observer_->wrote(p, result.has_value() ? nullptr : &result.error());
+    p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
+    if (!result.has_value() && can_repeat(result.error().code)) {
+        return after(disk_full_retry, [this, &p] { write(p); });
+    }
+    if (!result.has_value()) {
+        halt_on_failure("records cannot be written, and this node has stopped: " +
+                        to_string(result.error()));
+        return on_storage_failure(result.error());
+    }
+    ++status_.groups;
+    const persist_token durable = p.log_->finish();
+    store(p);
+    p.persisted(durable);
+}
+
+#endif
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/protocol_host.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+template <class Record>
+class journal {
+public:
+
+    [[nodiscard]] std::span<const Record> records() const noexcept { return records_; }
+
+    [[nodiscard]] std::size_t synced() const noexcept { return synced_; }
+
+    void append(Record r) { records_.push_back(std::move(r)); }
+
+    void sync() noexcept { synced_ = records_.size(); }
+
+    template <random_bit_generator G>
+    void crash(G&& g, double survival) {
+        while (synced_ < records_.size() && bernoulli(g, survival)) ++synced_;
+        records_.resize(synced_);
+    }
+
+private:
+    std::vector<Record> records_;
+    std::size_t synced_ = 0;
+};
+
+template <>
+class journal<void> {};
+
+namespace detail {
+
+template <class P>
+struct record_of {
+    using type = void;
+};
+template <persistent_protocol P>
+struct record_of<P> {
+    using type =
+        std::remove_cvref_t<decltype(std::declval<typename P::output&>().records[0].record)>;
+};
+
+template <class Event>
+struct event_of : std::type_identity<Event> {};
+template <class Event>
+struct event_of<outgoing_event<Event>> : std::type_identity<Event> {};
+
+}
+
+template <protocol P>
+    requires std::convertible_to<typename P::address, node_id> &&
+             std::convertible_to<node_id, typename P::address>
+class protocol_host {
+public:
+    using message = typename P::message;
+    using output = typename P::output;
+    using record = typename detail::record_of<P>::type;
+    using event = typename detail::event_of<typename decltype(output::events)::value_type>::type;
+
+    template <class Make>
+    protocol_host(node& self, network<message>& net, Make& make)
+        requires(!persistent_protocol<P>)
+        : self_(self), net_(net), protocol_(make(self)) {
+        begin();
+    }
+    template <class Make>
+    protocol_host(node& self, network<message>& net, journal<record>& log, Make& make)
+        requires persistent_protocol<P>
+        : self_(self), net_(net), log_(&log), protocol_(make(self, recovered(self, log))) {
+        begin();
+    }
+    protocol_host(const protocol_host&) = delete;
+    protocol_host& operator=(const protocol_host&) = delete;
+
+    [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
+
+    void call(callback<void(P&, steady_time, output&)> f) {
+        if (writing_) return waiting_.push_back(std::move(f));
+        f(protocol_, self_.now(), out_);
+        carry_out();
+    }
+
+    void on_event(callback<void(const event&)> handler) { handler_ = std::move(handler); }
+
+private:
+    static std::span<const record> recovered(node& self, journal<record>& log)
+        requires persistent_protocol<P>
+    {
+        log.crash(self.random(), self.disk().profile().survival);
+        return log.records();
+    }
+
+    void begin() {
+        net_.on_message(self_, [this](node_id from, const message& m) {
+            call([from, m](P& p, steady_time now, output& out) {
+                (void)p.receive(static_cast<typename P::address>(from), m, now, out);
+            });
+        });
+        call([](P& p, steady_time now, output& out) { p.start(now, out); });
+    }
+
+    void carry_out() {
+        if constexpr (persistent_protocol<P>) {
+            if (!out_.records.empty()) return write();
+        }
+        finish();
+    }
+
+    void write() {
+        writing_ = true;
+        const persist_token last = out_.records.back().token;
+        for (auto& request : out_.records) log_->append(std::move(request.record));
+        self_.after(self_.disk().draw_sync_time(), [this, last] {
+            const double failure = self_.disk().profile().failure;
+            if (failure > 0 && bernoulli(self_.random(), failure))
+                return self_.world().crash(self_.id());
+            log_->sync();
+            writing_ = false;
+            finish();
+            call([last](P& p, steady_time now, output& out) { p.persisted(last, now, out); });
+            while (!writing_ && !waiting_.empty()) {
+                auto next = std::move(waiting_.front());
+                waiting_.pop_front();
+                call(std::move(next));
+            }
+        });
+    }
+
+    void finish() {
+        for (auto& m : out_.messages)
+            net_.send(self_, static_cast<node_id>(m.to), std::move(m.message));
+
+        output done = std::exchange(out_, output{});
+        if (handler_)
+            for (const event& e : done.events) handler_(e);
+        done.clear();
+        if (out_.messages.empty() && out_.events.empty()) out_ = std::move(done);
+        arm();
+    }
+
+    void arm() {
+        const std::optional<steady_time> due = protocol_.next_deadline();
+        if (due == armed_) return;
+        self_.cancel(timer_);
+        armed_ = due;
+        if (!due) return;
+        timer_ = self_.at(*due, [this] {
+            armed_.reset();
+            call([](P& p, steady_time now, output& out) { p.tick(now, out); });
+        });
+    }
+
+    node& self_;
+    network<message>& net_;
+    journal<record>* log_ = nullptr;
+    P protocol_;
+    output out_;
+    callback<void(const event&)> handler_;
+    std::deque<callback<void(P&, steady_time, output&)>> waiting_;
+    std::optional<steady_time> armed_;
+    timer_id timer_;
+    bool writing_ = false;
+};
+
+}
+
+// <coterie/sim/host.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct host_limits {
+
+    std::size_t max_datagram = 1400;
+
+    std::size_t max_message = std::size_t{16} << 20;
+
+    std::size_t max_queue = std::size_t{32} << 20;
+
+    std::size_t max_calls = host_traits().max_calls;
+
+    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
+};
+
+namespace detail {
+
+struct host_packet {
+
+    std::vector<std::byte> bytes{};
+
+    std::string label{};
+    std::uint64_t boot = 0;
+    std::uint64_t stream = 0;
+    std::uint64_t position = 0;
+
+    [[nodiscard]] std::size_t wire_size() const noexcept { return bytes.size(); }
+    void append_to(std::string& out) const { out += label; }
+};
+
+}
+
+class host;
+
+class host_network {
+public:
+    explicit host_network(world& w, const host_limits& limits = {});
+    host_network(const host_network&) = delete;
+    host_network& operator=(const host_network&) = delete;
+    ~host_network();
+
+    template <std::invocable<coterie::host&> Run>
+    trace::node_id add(std::string_view name, Run run) {
+        return world_->add<host>(name, *this, std::move(run));
+    }
+
+private:
+    friend class host;
+
+    [[nodiscard]] std::optional<trace::node_id> find(std::string_view name);
+
+    world* world_;
+    host_limits limits_;
+    network<detail::host_packet> datagrams_;
+    network<detail::host_packet> streams_;
+
+    std::map<std::string, std::size_t, std::less<>> ids_;
+};
+
+class host final : public coterie::host {
+public:
+
+    template <std::invocable<coterie::host&> Run>
+    host(node& self, host_network& net, Run& run)
+
+        : host(
+              self, net, [&run](coterie::host& started) { run(started); },
+              std::array{self.random()(), self.random()()}) {}
+    host(const host&) = delete;
+    host& operator=(const host&) = delete;
+    ~host() override;
+
+    [[nodiscard]] node& machine() const noexcept { return self_; }
+
+    [[nodiscard]] steady_time now() const override { return self_.now(); }
+
+    [[nodiscard]] wall_time wall_now() const override { return self_.wall_now(); }
+
+    [[nodiscard]] std::string address() const override { return name(); }
+    bool learn(const std::string& peer, std::string_view address) override {
+        return address == peer;
+    }
+
+    void stop() { halt("the host was stopped"); }
+
+private:
+    friend class trial;
+    using packet = detail::host_packet;
+    using program = callback<void(coterie::host&)>;
+
+    host(node& self, host_network& net, program run, const std::array<std::uint64_t, 2>& drawn);
+
+    struct outgoing_stream {
+        std::uint64_t number = 0;
+        std::uint64_t position = 0;
+        bool is_full = false;
+    };
+    struct incoming_stream {
+        std::uint64_t number = 0;
+        std::uint64_t position = 0;
+        bool is_refused = false;
+    };
+    struct peer_state {
+        outgoing_stream outgoing;
+        incoming_stream incoming;
+        std::uint64_t boot = 0;
+    };
+
+    static constexpr std::uint64_t refusal = ~std::uint64_t{0};
+
+    void begin();
+    void start(program& run);
+    void take(trace::node_id from, const packet& p);
+    void refuse(trace::node_id from, std::uint64_t stream);
+    bool take_in_order(trace::node_id from, const packet& p);
+    void take_back(trace::node_id to, const packet& p);
+    void break_stream(trace::node_id to, std::uint64_t stream);
+    void transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
+                  std::string_view label) override;
+    void send_in_stream(trace::node_id to, packet p);
+    void wait_for_room(trace::node_id to);
+    void set_alarm(std::optional<steady_time> when) override;
+    expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
+    void write_group(group_commit& group,
+                     callback<void(const expected<void, record_log_error>&)> done) override;
+    void on_storage_failure(const record_log_error& error) override;
+    void rethrow_later(callback<void()> rethrow) override;
+    void on_protocol_failure() override;
+    [[nodiscard]] host_traits traits() const override;
+
+    node& self_;
+    host_network& net_;
+    timer_id alarm_;
+    std::map<const group_commit*, timer_id> writes_;
+    std::map<trace::node_id, peer_state> peers_;
+    std::uint64_t streams_ = 0;
+    bool finds_no_room_ = false;
+
+    detail::anchor in_datagrams_;
+    detail::anchor in_streams_;
+    detail::anchor in_returns_;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL std::optional<trace::node_id> host_network::find(std::string_view name) {
+    if (const auto known = ids_.find(name); known != ids_.end())
+        return static_cast<trace::node_id>(known->second);
+    const std::optional<trace::node_id> id = world_->find(name);
+    if (id.has_value()) ids_[world_->at(*id).name()] = *id;
+    return id;
+}
+
+COTERIE_DETAIL_DECL void host::begin() {
+    wants_labels_ = self_.world().recorder() != nullptr;
+    net_.datagrams_.on_message(
+        self_, [me = detail::anchored(*this, in_datagrams_)](trace::node_id from, const packet& p) {
+            if (host* const there = me.get()) there->take(from, p);
+        });
+    net_.streams_.on_message(
+        self_, [me = detail::anchored(*this, in_streams_)](trace::node_id from, const packet& p) {
+            if (host* const there = me.get()) there->take(from, p);
+        });
+    net_.streams_.on_return(
+        self_, [me = detail::anchored(*this, in_returns_)](trace::node_id to, const packet& p) {
+            if (host* const there = me.get()) there->take_back(to, p);
+        });
+}
+
+COTERIE_DETAIL_DECL void host::take(trace::node_id from, const packet& p) {
+    const std::string& peer = self_.world().at(from).name();
+    if (p.position == refusal) return break_stream(from, p.stream);
+    if (p.stream != 0 && !take_in_order(from, p)) return;
+    if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
+    if (std::exchange(peers_[from].boot, p.boot) != p.boot) meet(peer);
+    const channel via = p.stream == 0 ? channel::datagram : channel::stream;
+    if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
+}
+
+COTERIE_DETAIL_DECL bool host::take_in_order(trace::node_id from, const packet& p) {
+    incoming_stream& in = peers_[from].incoming;
+    if (in.number != p.stream) in = {.number = p.stream};
+    if (in.position != p.position) refuse(from, p.stream);
+    if (in.is_refused) return false;
+    ++in.position;
+    return true;
+}
+
+COTERIE_DETAIL_DECL void host::refuse(trace::node_id from, std::uint64_t stream) {
+    if (std::exchange(peers_[from].incoming.is_refused, true)) return;
+    net_.streams_.send(self_, from, {.stream = stream, .position = refusal});
+}
+
+COTERIE_DETAIL_DECL void host::take_back(trace::node_id to, const packet& p) {
+    if (p.position != refusal) return break_stream(to, p.stream);
+
+    if (peers_[to].incoming.number == p.stream && self_.world().at(to).state() != node_state::down)
+        net_.streams_.send(self_, to, {.stream = p.stream, .position = refusal});
+}
+
+COTERIE_DETAIL_DECL void host::break_stream(trace::node_id to, std::uint64_t stream) {
+    outgoing_stream& out = peers_[to].outgoing;
+    if (out.number != stream) return;
+    out = {};
+    change_stream(self_.world().at(to).name(), stream_state::broken);
+}
+
+COTERIE_DETAIL_DECL void host::transmit(const std::string& to, channel via,
+                                        std::span<const std::byte> bytes, std::string_view label) {
+    const std::optional<trace::node_id> peer = net_.find(to);
+    if (!peer.has_value() || is_stopped()) return;
+    packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
+    if (via == channel::datagram && bytes.size() <= net_.limits_.max_datagram) {
+        net_.datagrams_.send(self_, *peer, std::move(p));
+    } else {
+        send_in_stream(*peer, std::move(p));
+    }
+}
+
+COTERIE_DETAIL_DECL void host::send_in_stream(trace::node_id to, packet p) {
+    if (p.bytes.size() > traits().max_message)
+        return change_stream(self_.world().at(to).name(), stream_state::too_large);
+    outgoing_stream& out = peers_[to].outgoing;
+    const std::uint64_t waiting = net_.streams_.waiting(self_.id(), to);
+    if (out.is_full || waiting + p.bytes.size() > net_.limits_.max_queue) {
+        if (!std::exchange(out.is_full, true)) wait_for_room(to);
+        return change_stream(self_.world().at(to).name(), stream_state::full);
+    }
+    if (out.number == 0) out.number = ++streams_ ^ boot();
+    p.stream = out.number;
+    p.position = out.position++;
+    net_.streams_.send(self_, to, std::move(p));
+}
+
+COTERIE_DETAIL_DECL void host::wait_for_room(trace::node_id to) {
+    after(std::chrono::milliseconds(10), [this, to] {
+        outgoing_stream& out = peers_[to].outgoing;
+        if (!out.is_full) return;
+        if (net_.streams_.waiting(self_.id(), to) > net_.limits_.max_queue / 2)
+            return wait_for_room(to);
+        out.is_full = false;
+        change_stream(self_.world().at(to).name(), stream_state::ready);
+    });
+}
+
+COTERIE_DETAIL_DECL void host::set_alarm(std::optional<steady_time> when) {
+    self_.cancel(alarm_);
+    if (when.has_value()) alarm_ = self_.at(*when, [this] { on_alarm(); });
+}
+
+COTERIE_DETAIL_DECL expected<any_record_log*, host_error> host::open_log(
+    const std::string& protocol_name) {
+
+    constexpr std::uint64_t around = 64 << 10;
+    const std::uint64_t largest =
+        std::clamp<std::uint64_t>(traits().max_message,
+                                  record_log_options().max_record_bytes - around,
+                                  coterie::detail::record_frame::max_size - around) +
+        around;
+    auto log =
+        record_log<disk>::open(self_.disk(), "records/" + protocol_name,
+                               {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
+    if (log.has_value()) return new record_log_on<disk>(*std::move(log));
+    if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
+    return unexpected(storage_error(log.error()));
+}
+
+COTERIE_DETAIL_DECL void host::write_group(
+    group_commit& group, callback<void(const expected<void, record_log_error>&)> done) {
+    expected<void, record_log_error> written = group.write();
+    writes_[&group] =
+        self_.after(self_.disk().draw_sync_time(),
+                    [&group, written = std::move(written), done = std::move(done)]() mutable {
+                        if (written.has_value()) written = group.sync();
+                        done(written);
+                    });
+}
+
+COTERIE_DETAIL_DECL void host::start(program& run) {
+#ifdef __cpp_exceptions
+    try {
+        run(*this);
+    } catch (const bad_expected_access<host_error>&) {
+        if (!finds_no_room_) throw;
+    }
+#else
+    run(*this);
+#endif
+    if (!finds_no_room_) return;
+    world& w = self_.world();
+    w.crash(self_.id());
+    w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
+        if (w.at(id).state() == node_state::down) w.restart(id);
+    });
+}
+
+COTERIE_DETAIL_DECL host_network::host_network(world& w, const host_limits& limits)
+    : world_(&w),
+      limits_(limits),
+      datagrams_(w, "datagrams"),
+      streams_(w, "streams", channel::stream) {}
+
+COTERIE_DETAIL_DECL host_network::~host_network() = default;
+
+COTERIE_DETAIL_DECL host::host(node& self, host_network& net, program run,
+                               const std::array<std::uint64_t, 2>& drawn)
+    : coterie::host(self.name(), drawn[1], rng(drawn[0])), self_(self), net_(net) {
+    begin();
+    start(run);
+}
+
+COTERIE_DETAIL_DECL host::~host() {
+    self_.cancel(alarm_);
+    for (const auto& [group, wait] : writes_) self_.cancel(wait);
+    end_protocols();
+}
+
+COTERIE_DETAIL_DECL void host::on_storage_failure(const record_log_error& error) {
+
+    if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
+    self_.world().crash(self_.id());
+}
+
+COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
+    self_.rethrow_later(std::move(rethrow));
+}
+
+COTERIE_DETAIL_DECL void host::on_protocol_failure() { self_.note(failure()); }
+
+COTERIE_DETAIL_DECL host_traits host::traits() const {
+    const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
+    return {.boot = boot(),
+            .max_message = most,
+            .limits = coterie::detail::limits_for_messages(most),
+            .max_calls = net_.limits_.max_calls};
+}
+
+#endif
+
+}
+
+// <coterie/sim/nemesis.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+class nemesis {
+public:
+    explicit nemesis(world& w);
+
+    bool apply(const fault& f);
+
+private:
+    bool apply_to_link(const fault& f, trace::node_id from, trace::node_id to);
+    void apply_to_node(const fault& f, trace::node_id id);
+    void apply_to_clock(const fault& f, trace::node_id id);
+    void set_clock(const fault& f, trace::node_id id);
+    void apply_to_disk(const fault& f, trace::node_id id);
+    void apply_to_all(const fault& f);
+    void partition(const std::vector<std::vector<std::string>>& groups);
+    void calm();
+
+    template <class Use>
+    void for_each_link(Use use) {
+        for (trace::node_id from = 0; from < world_->node_count(); ++from)
+            for (trace::node_id to = 0; to < world_->node_count(); ++to) use(from, to);
+    }
+    void make_link_well(trace::node_id from, trace::node_id to);
+    void make_disk_well(trace::node_id id);
+
+    world* world_;
+    trace::node_id nodes_;
+
+    std::vector<link_profile> links_;
+    std::vector<disk_profile> disks_;
+
+    std::set<trace::node_id> wrong_clocks_;
+};
+
+void run_script(world& w, fault_script script);
+
+namespace detail {
+
+constexpr bool is_told_by_world(fault_kind kind) noexcept {
+    switch (kind) {
+        case fault_kind::partition:
+        case fault_kind::heal:
+        case fault_kind::cut:
+        case fault_kind::hold:
+        case fault_kind::release:
+        case fault_kind::crash:
+        case fault_kind::restart:
+        case fault_kind::pause:
+        case fault_kind::suspend:
+        case fault_kind::resume: return true;
+        default: return false;
+    }
+}
+
+}
+
+namespace detail {
+
+class script_runner {
+public:
+    script_runner(world& w, fault_script script)
+        : world_(&w), nemesis_(w), script_(std::move(script)) {}
+
+    void wait() && {
+        if (next_ == script_.faults.size()) return;
+        world& w = *world_;
+        const steady_time due(script_.faults[next_].at);
+        w.at(due, std::move(*this));
+    }
+    void operator()() {
+        nemesis_.apply(script_.faults[next_++]);
+        std::move(*this).wait();
+    }
+
+private:
+    world* world_;
+    nemesis nemesis_;
+    fault_script script_;
+    std::size_t next_ = 0;
+};
+
+}
+
+inline void run_script(world& w, fault_script script) {
+    detail::sort_by_time(script.faults);
+    detail::script_runner(w, std::move(script)).wait();
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
+    for_each_link([&](trace::node_id from, trace::node_id to) {
+        links_.push_back(w.links().profile(from, to));
+    });
+    for (trace::node_id id = 0; id < nodes_; ++id) disks_.push_back(w.at(id).disk().profile());
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
+    const std::optional<trace::node_id> node = world_->find(f.node);
+    const std::optional<trace::node_id> to = world_->find(f.to);
+    if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
+    if (!detail::is_told_by_world(f.kind)) {
+        std::string what;
+        f.append_what(what);
+        world_->note(what);
+    }
+    if (node && to) return apply_to_link(f, *node, *to);
+    if (node)
+        apply_to_node(f, *node);
+    else
+        apply_to_all(f);
+    return true;
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply_to_link(const fault& f, trace::node_id from,
+                                                trace::node_id to) {
+    links& all = world_->links();
+    switch (f.kind) {
+        case fault_kind::cut: world_->cut(from, to); break;
+        case fault_kind::hold: world_->hold(from, to); break;
+        case fault_kind::release: world_->release(from, to); break;
+        case fault_kind::link_well: make_link_well(from, to); break;
+        default: all.set_profile(from, to, f.change.applied_to(all.profile(from, to))); break;
+    }
+    return true;
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_node(const fault& f, trace::node_id id) {
+    switch (f.kind) {
+        case fault_kind::crash: world_->crash(id); break;
+        case fault_kind::restart: world_->restart(id); break;
+        case fault_kind::resume: world_->resume(id); break;
+        case fault_kind::pause:
+        case fault_kind::suspend:
+            f.kind == fault_kind::pause ? world_->pause(id) : world_->suspend(id);
+            if (f.amount.count() > 0) world_->after(f.amount, [w = world_, id] { w->resume(id); });
+            break;
+        case fault_kind::step:
+        case fault_kind::drift:
+        case fault_kind::freeze:
+        case fault_kind::thaw: apply_to_clock(f, id); break;
+        case fault_kind::clock_offset:
+        case fault_kind::clock_reset: set_clock(f, id); break;
+        default: apply_to_disk(f, id); break;
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
+    switch (f.kind) {
+        case fault_kind::step: world_->step_clock(id, f.amount); break;
+        case fault_kind::drift: world_->set_drift(id, f.rate); break;
+        case fault_kind::freeze:
+            world_->freeze_clock(id);
+            if (f.amount.count() > 0)
+                world_->after(f.amount, [w = world_, id] { w->thaw_clock(id); });
+            break;
+        default: world_->thaw_clock(id); break;
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::set_clock(const fault& f, trace::node_id id) {
+    const bool is_reset = f.kind == fault_kind::clock_reset;
+    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
+    if (!is_reset) world_->step_clock(id, f.offset);
+    wrong_clocks_.insert(id);
+    if (f.amount.count() > 0)
+        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
+    disk& d = world_->at(id).disk();
+    disk_profile profile = d.profile();
+    switch (f.kind) {
+        case fault_kind::disk_corrupt: return d.corrupt(f.file);
+        case fault_kind::disk_misdirect: return d.misdirect(f.file);
+        case fault_kind::disk_wipe: return d.wipe();
+        case fault_kind::disk_well: return make_disk_well(id);
+        case fault_kind::disk_full: profile.capacity = 0; break;
+        case fault_kind::disk_slow: profile.sync = latency::uniform(f.sync.low, f.sync.high); break;
+        default: profile.failure = f.failing.value(); break;
+    }
+    d.set_profile(profile);
+}
+
+COTERIE_DETAIL_DECL void nemesis::apply_to_all(const fault& f) {
+    links& all = world_->links();
+    switch (f.kind) {
+        case fault_kind::partition: return partition(f.groups);
+        case fault_kind::heal: return world_->heal();
+        case fault_kind::links:
+            return for_each_link([&](trace::node_id from, trace::node_id to) {
+                all.set_profile(from, to, f.change.applied_to(all.profile(from, to)));
+            });
+        case fault_kind::links_well:
+            return for_each_link(
+                [&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
+        case fault_kind::calm: return calm();
+        default: COTERIE_ASSERT(false);
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::partition(const std::vector<std::vector<std::string>>& groups) {
+    std::vector<std::vector<trace::node_id>> found;
+    for (const auto& group : groups) {
+        found.emplace_back();
+        for (const std::string& name : group)
+            if (const auto id = world_->find(name)) found.back().push_back(*id);
+        if (found.back().empty()) found.pop_back();
+    }
+    world_->partition(found);
+}
+
+COTERIE_DETAIL_DECL void nemesis::calm() {
+    world_->heal();
+    for_each_link([&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
+    for (trace::node_id id = 0; id < world_->node_count(); ++id) {
+        make_disk_well(id);
+        world_->thaw_clock(id);
+        world_->set_drift(id, {});
+        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
+        world_->resume(id);
+        if (world_->at(id).state() == node_state::down) world_->restart(id);
+    }
+}
+
+COTERIE_DETAIL_DECL void nemesis::make_link_well(trace::node_id from, trace::node_id to) {
+    const bool known = from < nodes_ && to < nodes_;
+    world_->links().set_profile(from, to,
+                                known ? links_[std::size_t{from} * nodes_ + to] : link_profile{});
+}
+
+COTERIE_DETAIL_DECL void nemesis::make_disk_well(trace::node_id id) {
+    world_->at(id).disk().set_profile(id < nodes_ ? disks_[id] : disk_profile{});
+}
+
+#endif
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/trial.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+class trial {
+
+    std::optional<host_network> hosts_;
+    callback<task<>(node&, int)> client_operation_;
+
+public:
+
+    sim::world world;
+
+    const std::vector<std::string> names;
+
+    [[nodiscard]] int operations() const noexcept { return static_cast<int>(times_.size()); }
+
+    template <class Program, class... Arguments>
+    void add_nodes(Arguments&&... arguments) {
+        for (const std::string& name : names)
+            world.add<Program>(name, static_cast<Arguments>(arguments)...);
+    }
+
+    template <std::invocable<node&> Start>
+    void add_nodes(Start start) {
+        for (const std::string& name : names) world.add(name, start);
+    }
+
+    template <std::invocable<coterie::host&> Start>
+    void add_hosts(Start start) {
+        if (!hosts_) hosts_.emplace(world);
+        for (const std::string& name : names) hosts_->add(name, start);
+    }
+
+    void add_clients(callback<task<>(node&, int)> operation) {
+        client_operation_ = std::move(operation);
+    }
+
+    template <class Program>
+    [[nodiscard]] Program& program(trace::node_id id) {
+        Program* const found = world.program<Program>(id);
+        COTERIE_ASSERT(found != nullptr &&
+                       "the node is down: ask world.program, which returns null then");
+        return *found;
+    }
+
+    template <hostable_protocol P>
+    [[nodiscard]] hosted<P>& protocol(trace::node_id id, std::string_view name) {
+        hosted<P>* const found = program<host>(id).find<P>(name);
+        COTERIE_ASSERT(found != nullptr && "the host runs no protocol of this name");
+        return *found;
+    }
+
+    void always(std::string failure, callback<bool()> holds) {
+        invariants_.emplace_back(std::move(failure), std::move(holds));
+    }
+
+    void play(callback<void(trace::node_id, int)> operation = {});
+
+    void run_for(std::chrono::nanoseconds d);
+
+    template <class Input, class Output>
+    [[nodiscard]] auto record(check::history<Input, Output>& history, std::integral auto client,
+                              std::type_identity_t<Input> input) {
+        const auto id =
+            history.invoke(static_cast<check::client_id>(client), std::move(input), world.now());
+        return [this, &history, id](const auto& result) { finish(history, id, result); };
+    }
+
+    void fail(std::string failure, std::optional<steady_time> at = std::nullopt) {
+        if (!result_.passed) return;
+        result_ = {
+            .passed = false, .failure = std::move(failure), .failed_at = at.value_or(world.now())};
+    }
+
+    bool expect(bool holds, std::string_view failure) {
+        if (!holds) fail(std::string(failure));
+        return holds;
+    }
+
+    bool expect(const check::verdict& verdict, std::string_view failure) {
+        if (verdict.answer == check::answer::unknown) failure = "the checker has given up";
+        return expect(static_cast<bool>(verdict), std::string(failure) + ": " + verdict.reason);
+    }
+
+    template <check::model Model>
+    bool expect_linearizable(const check::history_of<Model>& history, const Model& model);
+
+private:
+    friend class test_scenario;
+
+    struct run_ended {};
+
+    trial(const test_options& options, const scenario_setup& setup);
+
+    void start_operation();
+    task<> run_client(node& self);
+    void run_calm();
+    bool compare_replicas();
+    template <class Input, class Output, class Result>
+    void finish(check::history<Input, Output>& history, check::operation_id id,
+                const Result& result);
+
+    const test_options& options_;
+    fault_script faults_;
+    std::vector<std::chrono::nanoseconds> times_;
+    rng random_;
+    std::vector<std::pair<std::string, callback<bool()>>> invariants_;
+    std::optional<steady_time> played_at_;
+
+    callback<void(trace::node_id, int)> node_operation_;
+    int begun_by_nodes_ = 0;
+    int begun_by_clients_ = 0;
+    int unfinished_ = 0;
+
+    std::map<std::tuple<std::string, std::uint64_t, std::uint64_t, bool>,
+             std::pair<std::string, std::uint64_t>>
+        replicas_;
+    scenario_result result_;
+};
+
+inline trial::trial(const test_options& options, const scenario_setup& setup)
+    : world(setup.seed),
+      names(node_names(setup.nodes)),
+      options_(options),
+      faults_(setup.faults),
+      random_(world.random("nodes of operations")) {
+
+    times_ =
+        detail::draw_operation_times(std::max(options.operations, setup.operations),
+                                     options.faults.duration, world.random("times of operations"));
+    times_.resize(static_cast<std::size_t>(setup.operations));
+}
+
+inline void trial::play(callback<void(trace::node_id, int)> operation) {
+    expect(!played_at_, "invalid test: call play only once");
+    expect((options_.clients > 0) == static_cast<bool>(client_operation_),
+           "invalid test: the option `clients` and add_clients need each other");
+    for (const std::string& name : names)
+        expect(world.find(name).has_value(), "invalid test: add the node " + name + " before play");
+    if (!result_.passed) return run_for({});
+
+    played_at_ = world.now();
+    node_operation_ = std::move(operation);
+    if (node_operation_) {
+        unfinished_ += operations();
+        for (const auto at : times_) world.after(at, [this] { start_operation(); });
+    }
+    if (client_operation_) unfinished_ += operations();
+    for (const std::string& name : detail::client_names(options_.clients))
+        world.add(name, [this](node& self) { return run_client(self); });
+
+    for (fault& f : faults_.faults) f.at = saturating_add(*played_at_, f.at).time_since_epoch();
+    run_script(world, faults_);
+    run_for(options_.faults.duration);
+    run_calm();
+
+    for (int round = 0; round < 100 && !compare_replicas(); ++round)
+        run_for(std::chrono::milliseconds(1));
+}
+
+inline void trial::run_for(std::chrono::nanoseconds d) {
+    const auto after_event = [this] {
+        for (auto& [failure, holds] : invariants_) expect(holds(), failure);
+#ifdef __cpp_exceptions
+        if (!result_.passed) throw run_ended();
+#endif
+        return false;
+    };
+    world.run_until(after_event, d);
+}
+
+inline void trial::start_operation() {
+    node& chosen =
+        world.at(*world.find(names[coterie::detail::index_below(random_, names.size())]));
+    if (chosen.state() != node_state::up)
+        return world.after(std::chrono::milliseconds(10), [this] { start_operation(); });
+    const int number = begun_by_nodes_++;
+    --unfinished_;
+    chosen.note("operation " + std::to_string(number));
+    chosen.run([&] { node_operation_(chosen.id(), number); });
+}
+
+inline task<> trial::run_client(node& self) {
+    while (begun_by_clients_ < operations()) {
+        const int number = begun_by_clients_++;
+        const steady_time due = *played_at_ + times_[static_cast<std::size_t>(number)];
+        co_await self.sleep(due - world.now());
+        co_await client_operation_(self, number);
+        --unfinished_;
+    }
+}
+
+inline void trial::run_calm() {
+    constexpr std::chrono::nanoseconds step = std::chrono::milliseconds(100);
+    const auto patience =
+        std::max<std::chrono::nanoseconds>(options_.faults.calm, std::chrono::minutes(1));
+    std::chrono::nanoseconds idle{};
+    while (idle < (unfinished_ > 0 ? patience : options_.faults.calm)) {
+        const int before = unfinished_;
+        run_for(step);
+        idle = unfinished_ == before ? idle + step : std::chrono::nanoseconds();
+
+        for (trace::node_id id = 0; id < world.node_count(); ++id)
+            if (world.at(id).state() == node_state::down) world.restart(id);
+    }
+    expect(unfinished_ == 0, "no progress: an operation does not end in the calm");
+}
+
+inline bool trial::compare_replicas() {
+    bool is_level = true;
+    std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> indexes;
+    for (trace::node_id id = 0; id < world.node_count(); ++id) {
+        const node& machine = world.at(id);
+        if (machine.program_ == nullptr ||
+            !coterie::detail::is_tag_of<host>(machine.program_->type()))
+            continue;
+        program<host>(id).hash_replicas([&](const std::string& name, const replica_hash& own) {
+            is_level &=
+                indexes.try_emplace({name, own.cluster}, own.index).first->second == own.index;
+            const auto entry = replicas_.try_emplace({name, own.cluster, own.index, own.is_on_disk},
+                                                     machine.name(), own.hash);
+            const auto& [other, hash] = entry.first->second;
+            if (hash == own.hash) return;
+            fail("replicas differ: " + other + " and " + machine.name() + " have applied " +
+                 std::to_string(own.index) + " entries of \"" + name +
+                 "\". Does apply depend on more than the state and the command?");
+        });
+    }
+    return is_level;
+}
+
+template <class Input, class Output, class Result>
+void trial::finish(check::history<Input, Output>& history, check::operation_id id,
+                   const Result& result) {
+
+    if (history[id].result != check::outcome::unknown) return;
+    if constexpr (std::is_same_v<Result, Output> || !requires { result.error(); }) {
+        history.complete(id, Output{result}, world.now());
+    } else if (!result.has_value()) {
+        if constexpr (requires { result.error().is_indeterminate; })
+            if (!result.error().is_indeterminate) history.fail(id, world.now());
+    } else if constexpr (std::is_void_v<typename Result::value_type>) {
+        finish(history, id, Output());
+    } else {
+        finish(history, id, *result);
+    }
+}
+
+template <check::model Model>
+bool trial::expect_linearizable(const check::history_of<Model>& history, const Model& model) {
+    const check::verdict verdict = check::linearizable(history, model);
+    if (verdict.answer != check::answer::no) return expect(verdict, {});
+    std::optional<steady_time> last;
+    for (const check::operation_id id : verdict.offending) {
+        if (history[id].result != check::outcome::completed) continue;
+        last = std::max(last.value_or(steady_time::min()), history[id].ended);
+    }
+    fail("not linearizable: " + verdict.reason, last);
+    return false;
+}
+
+}
+
+// <coterie/sim/test.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct [[nodiscard]] test_result {
+
+    std::string report{};
+
+    std::optional<found_failure> failure = std::nullopt;
+
+    explicit operator bool() const noexcept { return report.empty(); }
+
+    friend std::ostream& operator<<(std::ostream& out, const test_result& result) {
+        return out << (result ? "passed" : result.report.substr(0, result.report.find('\n')));
+    }
+};
+
+template <std::invocable<trial&> Body>
+test_result test(const test_options& options, Body body);
+
+class test_scenario {
+public:
+    template <std::invocable<trial&> Body>
+    test_scenario(test_options options, Body body)
+        : options_(std::move(options)),
+          body_(std::move(body)),
+          in_framework_(&detail::in_framework<Body>) {
+        static_assert(std::is_void_v<std::invoke_result_t<Body&, trial&>>,
+                      "The result of the body would be ignored. Write run.expect(condition, text)");
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
+
+    [[nodiscard]] scenario_setup setup(std::uint64_t seed) const;
+    [[nodiscard]] scenario_result run(const scenario_setup& setup, trace::trace* recorder) const;
+
+private:
+    scenario_result run_body(const scenario_setup& setup, trace::trace* recorder) const;
+
+    test_options options_;
+    std::function<void(trial&)> body_;
+    scenario_result (*in_framework_)(const std::string&, bool, callback<scenario_result()>);
+};
+
+inline scenario_setup test_scenario::setup(std::uint64_t seed) const {
+    return {.seed = seed,
+            .nodes = options_.nodes,
+            .operations = options_.operations,
+            .faults =
+                detail::draw_test_faults(options_.faults, options_.nodes, options_.clients, seed)};
+}
+
+inline scenario_result test_scenario::run(const scenario_setup& setup,
+                                          trace::trace* recorder) const {
+    const detail::hang_watch hang(setup.seed, options_.timeout);
+    const detail::crash_watch crash(setup.seed);
+    const std::string context =
+        detail::replay_advice(setup.seed) +
+        "for one short report, write run.expect(condition, \"what fails\") instead";
+    return in_framework_(context, options_.threads == 1, [&] { return run_body(setup, recorder); });
+}
+
+inline scenario_result test_scenario::run_body(const scenario_setup& setup,
+                                               trace::trace* recorder) const {
+
+    rng random(setup.seed, "hash key of the body");
+    const hash_key key{random(), random()};
+    const hash_key_scope scope(key);
+
+    trial current(options_, setup);
+    current.world.record_to(recorder);
+    const scenario_result thrown = detail::guarded_run([&] {
+        body_(current);
+        return scenario_result();
+    });
+    if (!thrown.passed) current.fail(thrown.failure);
+    current.expect(current.played_at_.has_value(), "invalid test: the body must call play");
+
+    scenario_result result = current.result_;
+    result.hash = current.world.hash();
+    result.events = current.world.events();
+    return result;
+}
+
+namespace detail {
+
+inline std::string describe_nondeterminism(std::uint64_t seed, const std::string& difference) {
+    return "seed " + std::to_string(seed) + " is not deterministic: " + difference +
+           "\nlook for rand(), a real clock, an address, or data that outlives a run\n";
+}
+
+inline std::string explain_failure(const test_scenario& s, found_failure& found,
+                                   const test_options& options) {
+    const std::uint64_t seed = found.setup.seed;
+
+    const auto again = check_determinism(s, seed);
+    if (!again || again->hash != found.result.hash || !same_failure(*again, found.result)) {
+        const std::string difference =
+            again ? "its first run differs from later ones" : to_string(again.error());
+        return describe_found(found, "") + describe_nondeterminism(seed, difference);
+    }
+
+    const shrink_options limits{
+        .max_runs = options.shrink_runs, .min_nodes = options.nodes, .min_operations = 1};
+    found.shrunk = shrink(s, found.setup, found.result, limits);
+    const shrunk_failure& shrunk = found.shrunk;
+    std::string text = "seed " + std::to_string(seed) + " fails: " + shrunk.result.failure;
+    text += "\nshrunk from " + describe_size(found.setup) + " to:\n" + to_string(shrunk.setup);
+    if (options.diagram_directory.empty()) return text;
+
+    trace::trace recorder;
+    (void)s.run(shrunk.setup, &recorder);
+
+    const std::string identity = text + std::to_string(recorder.hash());
+    const std::string name = "/failure-" + short_hash(std::as_bytes(std::span(identity))) + ".svg";
+    return text + draw_failure(recorder, shrunk.result, options.diagram_directory + name);
+}
+
+inline test_result run_test(const test_scenario& s, const test_options& options) {
+    seed_range seeds = options.seeds;
+
+    if (const char* const text = std::getenv("COTERIE_SEED"); text != nullptr && *text != '\0') {
+        const auto seed = read_number(text, count_digits(text), ~std::uint64_t{0});
+        if (!seed || text[count_digits(text)] != '\0')
+            return {"COTERIE_SEED: expected a number such as 17, not \"" + std::string(text) +
+                    "\"\n"};
+        seeds = {.first = *seed, .count = 1};
+    }
+
+    test_result result{.failure = sweep(s, seeds, nullptr).run(options.threads).failure};
+    if (result.failure) {
+        result.report = explain_failure(s, *result.failure, options) +
+                        replay_advice(result.failure->setup.seed);
+        return result;
+    }
+    for (std::uint64_t nth = 0; nth < std::min<std::uint64_t>(seeds.count, 3); ++nth) {
+        const std::uint64_t seed = seeds.first + nth;
+        const auto again = check_determinism(s, seed);
+        if (again && again->passed) continue;
+        const std::string difference =
+            again ? "later runs fail: " + again->failure : to_string(again.error());
+        return {describe_nondeterminism(seed, difference) + replay_advice(seed)};
+    }
+    return result;
+}
+
+}
+
+template <std::invocable<trial&> Body>
+test_result test(const test_options& options, Body body) {
+    test_result result = detail::run_test(test_scenario(options, std::move(body)), options);
+    detail::report(options.report, result.report);
+    return result;
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/adapt/sim_retry.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
+
+template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify, detail::call_options Options = retry_options<>>
+detail::attempt_result<Operation> with_retry(sim::node& self, retry::retry_policy<Backoff> policy,
+                                             Operation operation, Classify classify,
+                                             Options options = {}) {
+    using task = detail::attempt_result<Operation>;
+    using result = decltype(std::declval<task>().operator co_await().await_resume());
+    if constexpr (std::is_same_v<result, bool>) {
+        const auto with_code = [&](retry::attempt attempt) -> sim::task<std::errc> {
+            const bool is_done = co_await detail::start_attempt(operation, attempt);
+            co_return is_done ? std::errc() : std::errc::timed_out;
+        };
+        const auto call = adapt::with_retry(self, policy, with_code, classify, options);
+        const std::errc last = co_await call;
+        co_return last == std::errc();
+    } else {
+        using traits = retry::result_traits<result>;
+        const sim::node_environment env = self.environment();
+        const auto here = detail::environment_of(env, env, env, options);
+        auto call = options.gates.start(policy, options.until, here);
+        std::optional<result> last;
+        while (call.begin_attempt()) {
+            last.reset();
+            last.emplace(co_await detail::start_attempt(operation, call.current()));
+            if (traits::is_ok(*last)) {
+                call.on_success();
+                break;
+            }
+            const auto& error = *detail::error_in(*last);
+            const auto next = call.on_error(
+                error, detail::chosen_failure(classify, operation, error, env.wall_clock()));
+            if (next) co_await self.sleep_until(*next);
+        }
+        if (last) co_return *std::move(last);
+        co_return traits::refused(*call.refused_by());
+    }
+}
+
+template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::call_options Options = retry_options<>>
+[[nodiscard]] auto with_retry(sim::node& self, const retry::retry_policy<Backoff>& policy,
+                              Operation operation, const Options& options = {}) {
+    return adapt::with_retry(self, policy, std::move(operation), detail::by_traits(), options);
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CHECK)
+
+// <coterie/check/versioned_access.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+enum class access_kind : std::uint8_t {
+    read,
+    write
+};
+
+template <class Key, class Version>
+    requires std::three_way_comparable<Version, std::partial_ordering>
+struct versioned_access {
+    client_id client;
+    access_kind kind;
+    Key key;
+    Version version;
+
+    steady_time invoked{};
+    steady_time completed{};
+
+};
+
+}
+
+// <coterie/check/bounded_staleness.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+template <class Key, std::totally_ordered Version>
+[[nodiscard]] verdict stale_by_at_most(std::chrono::nanoseconds bound,
+                                       std::span<const versioned_access<Key, Version>> log);
+
+template <class Key, std::totally_ordered Version>
+[[nodiscard]] verdict stale_by_at_most(std::size_t versions,
+                                       std::span<const versioned_access<Key, Version>> log);
+
+namespace detail {
+
+template <class Log, class Start, class Write, class Read>
+verdict replay(const Log& log, std::chrono::nanoseconds delay, Start start, Write write,
+               Read read) {
+    struct moment {
+        std::size_t access;
+        steady_time at;
+        bool is_write;
+    };
+    std::vector<moment> moments;
+    for (std::size_t i = 0; i < log.size(); ++i) {
+        const bool is_write = log[i].kind == access_kind::write;
+        moments.push_back(
+            {i, is_write ? saturating_add(log[i].completed, delay) : log[i].invoked, is_write});
+    }
+
+    std::sort(moments.begin(), moments.end(), [&](const moment& a, const moment& b) {
+        if (log[a.access].key < log[b.access].key) return true;
+        if (log[b.access].key < log[a.access].key) return false;
+        return a.at != b.at ? a.at < b.at : a.is_write < b.is_write;
+    });
+    for (std::size_t m = 0; m < moments.size(); ++m) {
+        const auto [access, at, is_write] = moments[m];
+        if (m == 0 || log[moments[m - 1].access].key < log[access].key) start();
+        if (is_write)
+            write(access);
+        else if (verdict v = read(access); !v)
+            return v;
+    }
+    return {};
+}
+
+}
+
+template <class Key, std::totally_ordered Version>
+verdict stale_by_at_most(std::chrono::nanoseconds bound,
+                         std::span<const versioned_access<Key, Version>> log) {
+    std::size_t newest = log.size();
+    return detail::replay(
+        log, bound, [&] { newest = log.size(); },
+        [&](std::size_t write) {
+            if (newest == log.size() || log[newest].version < log[write].version) newest = write;
+        },
+        [&](std::size_t read) -> verdict {
+            if (newest == log.size() || log[newest].version <= log[read].version) return {};
+            const auto late = log[read].invoked - log[newest].completed;
+            return detail::no("client " + std::to_string(log[read].client) +
+                                  " missed a version that had been there for " +
+                                  std::to_string(late.count()) + " ns",
+                              {newest, read});
+        });
+}
+
+template <class Key, std::totally_ordered Version>
+verdict stale_by_at_most(std::size_t versions,
+                         std::span<const versioned_access<Key, Version>> log) {
+    std::vector<std::size_t> writes;
+    const auto newer_than = [&](const Version& v) {
+        return std::upper_bound(
+            writes.begin(), writes.end(), v,
+            [&](const Version& x, std::size_t w) { return x < log[w].version; });
+    };
+    return detail::replay(
+        log, std::chrono::nanoseconds(0), [&] { writes.clear(); },
+        [&](std::size_t write) { writes.insert(newer_than(log[write].version), write); },
+        [&](std::size_t read) -> verdict {
+            const auto first = newer_than(log[read].version);
+            const auto newer = static_cast<std::size_t>(writes.end() - first);
+            if (newer <= versions) return {};
+            std::vector<operation_id> offending(first, writes.end());
+            std::sort(offending.begin(), offending.end());
+            offending.push_back(read);
+            return detail::no("client " + std::to_string(log[read].client) +
+                                  " read a version that was " + std::to_string(newer) + " behind",
+                              std::move(offending));
+        });
+}
+
+}
+
+// <coterie/check/causal_order.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+template <causality::replica_name Replica = causality::replica_id>
+struct delivery {
+    client_id node;
+    Replica sender;
+    causality::vector_clock<Replica> clock;
+};
+
+template <class Replica>
+[[nodiscard]] verdict causal_order(std::span<const delivery<Replica>> log);
+
+namespace detail {
+
+template <class Replica>
+struct node_clock {
+    client_id node;
+    causality::vector_clock<Replica> seen;
+};
+
+template <class Replica>
+causality::vector_clock<Replica>& clock_of(std::vector<node_clock<Replica>>& clocks,
+                                           client_id node) {
+    for (auto& c : clocks)
+        if (c.node == node) return c.seen;
+    return clocks.emplace_back(node_clock<Replica>{node, {}}).seen;
+}
+
+}
+
+template <class Replica>
+verdict causal_order(std::span<const delivery<Replica>> log) {
+    std::vector<detail::node_clock<Replica>> clocks;
+    for (std::size_t late = 0; late < log.size(); ++late) {
+        const delivery<Replica>& d = log[late];
+        const std::uint64_t sent = d.clock.at(d.sender);
+        auto& seen = detail::clock_of(clocks, d.node);
+        if (seen.at(d.sender) < sent) {
+            seen.merge(d.clock);
+            continue;
+        }
+
+        std::size_t early = 0;
+        while (log[early].node != d.node || log[early].clock.at(d.sender) < sent) ++early;
+        const std::string node = "node " + std::to_string(d.node);
+        if (log[early].clock == d.clock)
+            return detail::no(node + " got a message twice", {early, late});
+        return detail::no(node + " got a message after one that it caused", {early, late});
+    }
+    return {};
+}
+
+}
+
+// <coterie/check/convergence.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+template <std::equality_comparable Seen, std::equality_comparable State>
+struct observation {
+    client_id replica;
+    Seen seen;
+    State state;
+};
+
+template <class Seen, class State>
+[[nodiscard]] verdict convergent(std::span<const observation<Seen, State>> all) {
+    std::vector<std::size_t> firsts;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+        bool is_known = false;
+        for (std::size_t k = 0; k < firsts.size() && !is_known; ++k) {
+            const auto& first = all[firsts[k]];
+            if (!(first.seen == all[i].seen)) continue;
+            is_known = true;
+            if (first.state == all[i].state) continue;
+            return detail::no("replicas " + std::to_string(first.replica) + " and " +
+                                  std::to_string(all[i].replica) +
+                                  " have seen the same changes and differ",
+                              {firsts[k], i});
+        }
+        if (!is_known) firsts.push_back(i);
+    }
+    return {};
+}
+
+}
+
+// <coterie/check/counter_model.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::check {
+
+enum class counter_call : std::uint8_t {
+    read,
+    add
+};
+
+struct counter_input {
+    counter_call kind = counter_call::read;
+    std::int64_t by = 0;
+
+    friend bool operator==(const counter_input&, const counter_input&) = default;
+};
+
+struct counter_model {
+    using state = std::int64_t;
+    using input = counter_input;
+    using output = std::optional<std::int64_t>;
+
+    [[nodiscard]] constexpr state initial() const noexcept { return 0; }
+
+    [[nodiscard]] constexpr bool step(state& sum, const input& in, const output* out) const {
+        if (in.kind == counter_call::add)
+            sum = static_cast<state>(static_cast<std::uint64_t>(sum) +
+                                     static_cast<std::uint64_t>(in.by));
+        return out == nullptr || !out->has_value() || **out == sum;
+    }
+
+    [[nodiscard]] bool only_reads(const input& in, const output*  ) const {
+        return in.kind == counter_call::read;
+    }
+
+    [[nodiscard]] bool only_adds(const input& in) const {
+        return in.kind == counter_call::add && in.by >= 0 && in.by < std::int64_t{1} << 29;
+    }
+
+    [[nodiscard]] bool can_grow_to(const state& s, const input&  ,
+                                   const output& out) const {
+
+        return !out.has_value() || s <= *out || s > std::int64_t{1} << 62;
+    }
+
+    [[nodiscard]] std::string text(const input& in, const output* out) const {
+        const std::string call =
+            in.kind == counter_call::add ? "add " + std::to_string(in.by) : "read";
+        if (out == nullptr) return call + ": ?";
+        return out->has_value() ? call + ": " + detail::text_of(**out) : call;
+    }
+};
 
 }
 
@@ -39192,148 +50527,6 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-
-// <coterie/core/call_error.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-enum class call_errc : std::uint8_t {
-
-    timed_out,
-
-    cancelled,
-
-    stopped,
-
-    overloaded,
-
-    failed,
-
-    exception,
-};
-
-[[nodiscard]] constexpr const char* describe(call_errc code) noexcept {
-    switch (code) {
-        case call_errc::timed_out: return "timed out";
-        case call_errc::cancelled: return "cancelled";
-        case call_errc::stopped: return "this node has stopped";
-        case call_errc::overloaded: return "too many calls in flight";
-        case call_errc::failed: return "the call has failed";
-        case call_errc::exception: return "an exception was thrown";
-    }
-    return "unknown call error";
-}
-
-template <class Cause>
-struct call_error {
-    call_errc code = call_errc::failed;
-
-    bool is_indeterminate = false;
-
-    std::optional<Cause> cause{};
-    std::string reason{};
-
-    void append_to(std::string& out) const {
-        const char* what = describe(code);
-        if constexpr (requires { describe(*cause); }) {
-            if (cause.has_value()) what = describe(*cause);
-        }
-        out += what;
-        if (!reason.empty()) out += ": " + reason;
-        out += is_indeterminate ? " (outcome unknown)" : " (not applied)";
-    }
-};
-
-template <class Value, class Cause>
-using call_result = expected<Value, call_error<Cause>>;
-
-struct call_id {
-    std::uint8_t series = 0;
-    std::uint64_t number = 0;
-    std::uint64_t serial = 0;
-
-    friend auto operator<=>(const call_id&, const call_id&) = default;
-};
-
-}
-
-// <coterie/core/detail/call_front.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-enum class call_series : std::uint8_t {
-    polled,
-    requests,
-    reads
-};
-
-struct responses {
-    call_series series = call_series::requests;
-    std::uint64_t first = 0;
-    std::uint64_t last = 0;
-
-    bool is_shared = false;
-};
-
-enum class abandoned : std::uint8_t {
-    never_sent,
-    forgotten,
-    in_flight,
-};
-
-enum class call_effect : std::uint8_t {
-    none,
-    writes
-};
-
-template <class Value, class Cause, call_effect Effect, call_series Series = call_series::requests>
-struct call_type {
-    using error = call_error<Cause>;
-    using result = call_result<Value, Cause>;
-    static constexpr bool writes = Effect == call_effect::writes;
-    static constexpr call_series series = Series;
-
-    [[nodiscard]] static unexpected<error> not_applied(call_errc code, Cause cause,
-                                                       std::string reason = {}) {
-        return unexpected(error{code, false, std::move(cause), std::move(reason)});
-    }
-
-    [[nodiscard]] static unexpected<error> indeterminate(call_errc code, Cause cause,
-                                                         std::string reason = {}) {
-        return unexpected(error{code, true, std::move(cause), std::move(reason)});
-    }
-};
-
-template <class Front>
-class call_front {
-protected:
-
-    call_front() = default;
-
-    template <class Call, class Token>
-    auto make_call(Call call, saturated_nanoseconds timeout, Token&& token) const {
-        const auto& front = static_cast<const Front&>(*this);
-        return front.start_call(std::move(call), timeout, std::forward<Token>(token));
-    }
-};
-
-template <class P, class Front>
-struct calls_of {
-    struct type : call_front<Front> {};
-};
-template <class P, class Front>
-    requires requires { typename P::template hosted_calls<Front>; }
-struct calls_of<P, Front> {
-    using type = typename P::template hosted_calls<Front>;
-};
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
-
 // <coterie/consensus/detail/leader_calls.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
@@ -40101,55 +51294,6 @@ private:
         }
     }
 };
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-
-// <coterie/core/host_traits.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-struct host_traits {
-
-    std::uint64_t boot = 0;
-
-    std::size_t max_message = ~std::size_t{0};
-
-    std::size_t max_record = ~std::size_t{0};
-
-    decode_limits limits{};
-
-    std::uint64_t instance = 0;
-
-    std::size_t max_calls = 65'536;
-
-    std::string_view node{};
-
-    bool has_storage = false;
-
-    bool has_real_time = false;
-};
-
-namespace detail {
-
-[[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
-    constexpr std::size_t most = ~std::size_t{0};
-    decode_limits limits;
-    if (max_message <= limits.max_elements) return limits;
-    const std::size_t factor = limits.max_memory / limits.max_elements;
-    limits.max_memory = max_message > most / factor ? most : max_message * factor;
-    limits.max_elements = max_message;
-    if (limits.max_bytes < max_message) limits.max_bytes = max_message;
-    return limits;
-}
-
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/consensus/detail/command_check.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
@@ -41814,6 +52958,18 @@ public:
         else
             (void)r.raft_.forward(entries, now, out);
     }
+    static std::optional<replica_hash> at_once(R& r) {
+
+        if (r.stopped_by_ || r.raft_.cluster_id() == 0 || !r.tasks_.all.empty())
+            return std::nullopt;
+        replica_digest task(r, r.raft_.applied());
+        if constexpr (R::is_stored) {
+            while (!task.digest_ && r.machine_.store()->failure().empty())
+                task.digest_ = r.disk_.digest_step(r, ~std::size_t{0});
+        }
+        if (!task.digest_) return std::nullopt;
+        return replica_hash{r.raft_.cluster_id(), task.index_, r.is_on_disk(), *task.digest_};
+    }
 
 private:
     static constexpr unsigned most_responses = 64;
@@ -42533,6 +53689,10 @@ public:
     expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
 
     expected<verification, verify_errc> take_verification(std::uint64_t number);
+
+    [[nodiscard]] std::optional<replica_hash> hash_replica() {
+        return detail::replica_digest<basic_replicated>::at_once(*this);
+    }
 
     result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,
                                         output& out) {
@@ -45781,48 +56941,6 @@ private:
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-
-// <coterie/core/detail/failure_of.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class Error>
-void append_cause(std::string& out, [[maybe_unused]] const Error& error) {
-    if constexpr (text_form<Error>)
-        out.append(": ").append(coterie::to_string(error));
-    else if constexpr (std::convertible_to<const Error&, std::string_view>)
-        out.append(": ").append(std::string_view(error));
-    else if constexpr (std::same_as<Error, std::errc>)
-        out.append(": ").append(std::make_error_code(error).message());
-    else if constexpr (requires { out.append(error.message()); })
-        out.append(": ").append(error.message());
-}
-
-template <class Call>
-[[nodiscard]] std::optional<std::string> failure_of([[maybe_unused]] const char* name, Call call) {
-    if constexpr (std::is_void_v<decltype(call())>) {
-        call();
-        return std::nullopt;
-    } else {
-        const auto& result = call();
-        if (detail::is_success(result)) return std::nullopt;
-        std::string text = std::string(name).append(" failed");
-        if constexpr (is_std_expected<std::remove_cvref_t<decltype(result)>>)
-            detail::append_cause(text, result.error());
-        else
-            detail::append_cause(text, result);
-        return text;
-    }
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS)
-
 // <coterie/consensus/detail/disk_state.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
@@ -45873,6 +56991,9 @@ public:
 
     template <class R>
     std::optional<std::uint64_t> continue_digest(R& r, std::size_t bytes);
+
+    template <class R>
+    std::optional<std::uint64_t> digest_step(R& r, std::size_t bytes);
 
 private:
     friend restorer;
@@ -46257,927 +57378,6 @@ void disk_state::stop(R& r, typename R::output& out) {
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-
-// <coterie/core/detail/record_frame.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-struct log_file_header {
-    static constexpr std::size_t size = 24;
-    static constexpr std::byte version{1};
-    using bytes = std::array<std::byte, size>;
-
-    char kind;
-    std::uint64_t number;
-    std::uint32_t salt;
-
-    [[nodiscard]] constexpr bytes encode() const noexcept {
-        bytes out{std::byte{'c'},
-                  std::byte{'l'},
-                  std::byte{'o'},
-                  std::byte{'g'},
-                  static_cast<std::byte>(kind),
-                  std::byte{0},
-                  std::byte{0},
-                  version};
-        store<std::endian::little>(number, out.data() + 8);
-        store<std::endian::little>(salt, out.data() + 16);
-        store<std::endian::little>(crc32c(std::span(out).first(20)), out.data() + 20);
-        return out;
-    }
-
-    [[nodiscard]] static constexpr bool is_whole(std::span<const std::byte, size> in) noexcept {
-        return crc32c(in.first(20)) == load<std::uint32_t, std::endian::little>(in.data() + 20);
-    }
-};
-
-struct record_frame {
-    static constexpr std::size_t header_size = 24;
-    static constexpr std::uint32_t max_size = 1024 * 1024 * 1024;
-
-    std::uint64_t number;
-    std::uint32_t size;
-    std::uint32_t unsynced;
-    std::uint32_t sum;
-
-    [[nodiscard]] constexpr bool is_mark() const noexcept { return unsynced == 0; }
-
-    [[nodiscard]] constexpr std::uint64_t synced() const noexcept { return number - unsynced; }
-
-    constexpr void encode(std::uint32_t salt,
-                          std::span<std::byte, header_size> out) const noexcept {
-        store<std::endian::little>(size, out.data() + 4);
-        store<std::endian::little>(number, out.data() + 8);
-        store<std::endian::little>(unsynced, out.data() + 16);
-        store<std::endian::little>(sum, out.data() + 20);
-        store<std::endian::little>(crc32c(out.subspan(4), salt), out.data());
-    }
-
-    [[nodiscard]] static constexpr std::optional<record_frame> decode(
-        std::uint32_t salt, std::span<const std::byte, header_size> in) noexcept {
-        if (crc32c(in.subspan(4), salt) != load<std::uint32_t, std::endian::little>(in.data()))
-            return {};
-        const record_frame f{.number = load<std::uint64_t, std::endian::little>(in.data() + 8),
-                             .size = load<std::uint32_t, std::endian::little>(in.data() + 4),
-                             .unsynced = load<std::uint32_t, std::endian::little>(in.data() + 16),
-                             .sum = load<std::uint32_t, std::endian::little>(in.data() + 20)};
-        if (f.size > max_size || f.unsynced > f.number || (f.is_mark() && f.size != 0)) return {};
-        return f;
-    }
-};
-
-}
-
-// <coterie/core/detail/log_files.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class T>
-using log_result = expected<T, record_log_error>;
-
-inline unexpected<record_log_error> log_error(record_log_errc code, std::string file = {},
-                                              std::uint64_t offset = 0) {
-    return unexpected(record_log_error{.code = code, .file = std::move(file), .offset = offset});
-}
-
-inline unexpected<record_log_error> missing_records(std::string file, std::uint64_t offset = 0) {
-    auto error = log_error(record_log_errc::missing, std::move(file), offset);
-    error.error().option =
-        "restore the newest content of this file, or treat the whole directory as a lost disk";
-    return error;
-}
-
-inline constexpr std::size_t log_name_digits = 20;
-
-inline std::optional<std::uint64_t> number_in(std::string_view name, std::string_view kind) {
-    if (name.size() != log_name_digits + kind.size() || !name.ends_with(kind)) return {};
-
-    constexpr std::uint64_t most = ~std::uint64_t{0} / 2;
-    std::uint64_t number = 0;
-    for (const char c : name.substr(0, log_name_digits)) {
-        if (c < '0' || c > '9' || number > most / 10) return {};
-        number = number * 10 + static_cast<std::uint64_t>(c - '0');
-    }
-    if (number == 0) return {};
-    return number;
-}
-
-template <file_system Files>
-class log_files {
-public:
-    log_files(Files& files, std::string directory)
-        : files_(&files), directory_(std::move(directory)) {}
-
-    [[nodiscard]] Files& files() const noexcept { return *files_; }
-    [[nodiscard]] const std::string& directory() const noexcept { return directory_; }
-
-    [[nodiscard]] std::string path(std::string_view name) const {
-        return std::string(directory_).append(1, '/').append(name);
-    }
-    [[nodiscard]] std::string path(std::uint64_t number, std::string_view kind) const {
-        std::string digits(log_name_digits, '0');
-        for (auto digit = digits.rbegin(); number != 0; number /= 10)
-            *digit++ = static_cast<char>('0' + number % 10);
-        return path(digits.append(kind));
-    }
-
-    [[nodiscard]] log_result<void> usable() const {
-        if (unusable_) return log_error(record_log_errc::unusable, directory_);
-        return {};
-    }
-
-    log_result<std::vector<file_entry>> take() {
-        auto done = files_->take_directory(directory_);
-
-        if (done.has_value()) done = files_->sync_directory(directory_);
-        if (!done.has_value()) return failed(directory_, done.error());
-        auto found = files_->list(directory_);
-        if (!found.has_value()) return failed(directory_, found.error());
-        return *std::move(found);
-    }
-
-    log_result<std::uint64_t> make(const std::string& path, const log_file_header& header) {
-        const auto gone = files_->remove(path);
-        if (!gone.has_value() && gone.error() != file_errc::not_found)
-            return failed(path, gone.error());
-        std::uint64_t size = 0;
-        const auto done = put(path, size, header.encode());
-        if (!done.has_value()) return unexpected(done.error());
-        return size;
-    }
-
-    log_result<void> put(const std::string& path, std::uint64_t& size,
-                         std::span<const std::byte> data) {
-        const auto done = files_->append(path, data);
-        if (done.has_value()) {
-            size += data.size();
-            return {};
-        }
-        const bool is_full = done.error() == file_errc::no_space;
-        if (is_full && (size == 0 || files_->truncate(path, size).has_value()))
-            return log_error(record_log_errc::no_space, path);
-        return failed(path, done.error());
-    }
-
-    log_result<void> sync(const std::string& path) {
-        const auto done = files_->sync(path);
-        if (!done.has_value()) return failed(path, done.error());
-        return {};
-    }
-
-    log_result<void> publish(const std::string& fresh, const std::string& path) {
-        auto done = files_->sync(fresh);
-        if (done.has_value()) done = files_->rename(fresh, path);
-        if (done.has_value()) done = files_->sync_directory(directory_);
-        if (done.has_value()) return {};
-        if (done.error() == file_errc::no_space) return log_error(record_log_errc::no_space, path);
-        return failed(path, done.error());
-    }
-
-    void remove(const std::string& path) { (void)files_->remove(path); }
-
-private:
-    unexpected<record_log_error> failed(const std::string& path, file_errc cause) {
-        if (cause == file_errc::too_many_open)
-            return log_error(record_log_errc::too_many_open, path);
-        unusable_ = true;
-        return unexpected(
-            record_log_error{.code = record_log_errc::files_failed, .file = path, .cause = cause});
-    }
-
-    Files* files_;
-    std::string directory_;
-    bool unusable_ = false;
-};
-
-}
-
-// <coterie/core/detail/segment_reader.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <file_system Files>
-class file_window {
-public:
-    file_window(Files& files, std::string path, std::uint64_t size)
-        : files_(&files), path_(std::move(path)), size_(size) {}
-
-    [[nodiscard]] const std::string& path() const noexcept { return path_; }
-    [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
-
-    log_result<std::span<const std::byte>> view(std::uint64_t offset, std::size_t size) {
-        if (offset < begin_ || offset + size > begin_ + held_.size()) {
-            constexpr std::size_t ahead = 256 * 1024;
-            const std::uint64_t most = std::max(size, ahead);
-            held_.resize(static_cast<std::size_t>(std::min(most, size_ - offset)));
-            begin_ = offset;
-            if (const auto done = read(offset, held_); !done.has_value()) {
-                held_.clear();
-                return unexpected(done.error());
-            }
-        }
-        return std::span<const std::byte>(held_).subspan(static_cast<std::size_t>(offset - begin_),
-                                                         size);
-    }
-
-    log_result<void> read(std::uint64_t offset, std::span<std::byte> into) const {
-        const auto got = files_->read(path_, offset, into);
-        if (got.has_value() && *got == into.size()) return {};
-        return unexpected(
-            record_log_error{.code = record_log_errc::files_failed,
-                             .file = path_,
-                             .cause = got.has_value() ? file_errc::io_error : got.error()});
-    }
-
-private:
-    Files* files_;
-    std::string path_;
-    std::uint64_t size_;
-    std::uint64_t begin_ = 0;
-    std::vector<std::byte> held_;
-};
-
-template <file_system Files>
-log_result<std::uint32_t> read_header(file_window<Files>& file, char kind, std::uint64_t number) {
-    constexpr std::size_t size = log_file_header::size;
-    if (file.size() < size) return log_error(record_log_errc::damaged, file.path());
-    const auto bytes = file.view(0, size);
-    if (!bytes.has_value()) return unexpected(bytes.error());
-    const auto found = bytes->template first<size>();
-    if (!log_file_header::is_whole(found)) return log_error(record_log_errc::damaged, file.path());
-    if (found[7] > log_file_header::version)
-        return log_error(record_log_errc::unsupported_version, file.path());
-    const auto salt = load<std::uint32_t, std::endian::little>(found.data() + 16);
-    const auto expected = log_file_header{.kind = kind, .number = number, .salt = salt}.encode();
-    if (!std::ranges::equal(found, expected))
-        return log_error(record_log_errc::damaged, file.path());
-    return salt;
-}
-
-template <file_system Files>
-class segment_reader {
-public:
-
-    static log_result<segment_reader> open(Files& files, std::string path, std::uint64_t size,
-                                           std::uint64_t first) {
-        file_window<Files> file(files, std::move(path), size);
-        const auto salt = read_header(file, 'r', first);
-        if (!salt.has_value()) return unexpected(salt.error());
-        return segment_reader(std::move(file), *salt, first);
-    }
-
-    log_result<std::optional<std::span<const std::byte>>> next() {
-        constexpr std::size_t header_size = record_frame::header_size;
-        const std::optional<std::span<const std::byte>> none;
-        while (file_.size() - offset_ >= header_size) {
-            const auto header = file_.view(offset_, header_size);
-            if (!header.has_value()) return unexpected(header.error());
-            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
-            if (!frame.has_value()) return none;
-            if (frame->is_mark()) {
-                if (frame->number + 1 != number_) return none;
-                synced_ = frame->number;
-                offset_ += header_size;
-                continue;
-            }
-            if (frame->number != number_ || frame->size > file_.size() - offset_ - header_size)
-                return none;
-            const auto whole = file_.view(offset_, header_size + frame->size);
-            if (!whole.has_value()) return unexpected(whole.error());
-            const auto record = whole->subspan(header_size);
-            if (crc32c(record, salt_) != frame->sum) return none;
-            synced_ = std::max(synced_, frame->synced());
-            offset_ += whole->size();
-            ++number_;
-            return record;
-        }
-        return none;
-    }
-
-    log_result<std::span<const std::byte>> next_whole() {
-        const auto found = next();
-        if (!found.has_value()) return unexpected(found.error());
-        const std::optional<std::span<const std::byte>>& record = *found;
-        if (!record.has_value()) return log_error(record_log_errc::damaged, path(), offset_);
-        return *record;
-    }
-
-    log_result<std::uint64_t> find_synced() {
-        constexpr std::size_t header_size = record_frame::header_size;
-
-        const std::uint64_t last = number_ + (file_.size() - offset_) / header_size;
-        std::uint64_t synced = synced_;
-        for (std::uint64_t at = offset_; file_.size() - at >= header_size; ++at) {
-            const auto header = file_.view(at, header_size);
-            if (!header.has_value()) return unexpected(header.error());
-            const auto number = load<std::uint64_t, std::endian::little>(header->data() + 8);
-            if (number < number_ || number > last) continue;
-            const auto frame = record_frame::decode(salt_, header->template first<header_size>());
-            if (frame.has_value()) synced = std::max(synced, frame->synced());
-        }
-        return synced;
-    }
-
-    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
-    [[nodiscard]] std::uint64_t offset() const noexcept { return offset_; }
-    [[nodiscard]] const std::string& path() const noexcept { return file_.path(); }
-
-private:
-    segment_reader(file_window<Files> file, std::uint32_t salt, std::uint64_t first)
-        : file_(std::move(file)), salt_(salt), number_(first), synced_(first - 1) {}
-
-    file_window<Files> file_;
-    std::uint32_t salt_;
-    std::uint64_t number_;
-    std::uint64_t offset_ = log_file_header::size;
-
-    std::uint64_t synced_;
-};
-
-}
-
-// <coterie/core/detail/log_progress.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-struct log_progress {
-    std::uint64_t synced = 0;
-    std::uint64_t covered = 0;
-    std::uint64_t segment = 0;
-
-    friend bool operator==(const log_progress&, const log_progress&) = default;
-};
-
-template <file_system Files>
-class progress_file {
-public:
-    static constexpr std::string_view name = "durable";
-    static constexpr std::string_view new_name = "durable.new";
-
-    [[nodiscard]] const log_progress& last() const noexcept { return last_; }
-
-    log_result<void> read(const log_files<Files>& files, std::uint64_t size) {
-        file_window<Files> file(files.files(), files.path(name), size);
-        const auto salt = read_header(file, kind, 0);
-        if (!salt.has_value() && salt.error().code == record_log_errc::damaged) return {};
-        if (!salt.has_value()) return unexpected(salt.error());
-        for (std::uint64_t at = log_file_header::size; size - at >= entry_size; at += entry_size) {
-            const auto entry = file.view(at, entry_size);
-            if (!entry.has_value()) return unexpected(entry.error());
-            const auto number = [&entry](std::size_t offset) {
-                return load<std::uint64_t, std::endian::little>(entry->data() + offset);
-            };
-            const auto sum = load<std::uint32_t, std::endian::little>(entry->data() + sum_offset);
-
-            if (crc32c(entry->first(sum_offset), *salt) == sum && number(0) >= last_.synced)
-                last_ = {.synced = number(0), .covered = number(8), .segment = number(16)};
-        }
-        return {};
-    }
-
-    void append(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
-        if (size_ == 0 || size_ >= max_size) {
-            [[maybe_unused]] const auto replaced = replace(files, now, salt);
-        } else if (files.put(files.path(name), size_, encode(now, salt)).has_value()) {
-            last_ = now;
-        }
-    }
-
-    log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
-        size_ = 0;
-        const std::string fresh = files.path(new_name);
-        auto size = files.make(fresh, {.kind = kind, .number = 0, .salt = salt});
-        auto done = size.has_value() ? files.put(fresh, *size, encode(now, salt))
-                                     : unexpected(size.error());
-        if (done.has_value()) done = files.publish(fresh, files.path(name));
-        if (!done.has_value()) return can_repeat(done.error().code) ? log_result<void>() : done;
-        size_ = *size;
-        last_ = now;
-        return {};
-    }
-
-private:
-    static constexpr char kind = 'd';
-    static constexpr std::size_t sum_offset = 24;
-    static constexpr std::size_t entry_size = sum_offset + 4;
-
-    static constexpr std::uint64_t max_size = 64 * 1024;
-
-    static std::array<std::byte, entry_size> encode(const log_progress& p, std::uint32_t salt) {
-        std::array<std::byte, entry_size> out{};
-        store<std::endian::little>(p.synced, out.data());
-        store<std::endian::little>(p.covered, out.data() + 8);
-        store<std::endian::little>(p.segment, out.data() + 16);
-        store<std::endian::little>(crc32c(std::span(out).first(sum_offset), salt),
-                                   out.data() + sum_offset);
-        return out;
-    }
-
-    log_progress last_;
-
-    std::uint64_t size_ = 0;
-};
-
-}
-
-// <coterie/core/record_log.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-struct record_log_options {
-
-    std::uint64_t segment_bytes = 64 * 1024 * 1024;
-
-    std::uint64_t max_record_bytes = 64 * 1024 * 1024;
-
-    std::uint64_t max_collected_bytes = 256 * 1024 * 1024;
-
-    bool create = true;
-
-    hash_key key = default_hash_key();
-
-    bool defer_repair = false;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-
-        constexpr std::uint64_t most = detail::record_frame::max_size;
-        if (segment_bytes > 4 * most) return "segment_bytes: expected at most 4 GiB";
-        if (max_record_bytes > most) return "max_record_bytes: expected at most 1 GiB";
-        if (max_collected_bytes > 4 * most) return "max_collected_bytes: expected at most 4 GiB";
-        return nullptr;
-    }
-};
-
-template <file_system Files>
-class record_log {
-public:
-
-    template <class T>
-    using result = expected<T, record_log_error>;
-
-    static result<record_log> open(Files& files, std::string directory,
-                                   const record_log_options& options = {}) {
-        if (const char* const bad = options.find_bad())
-            return unexpected(
-                record_log_error{.code = record_log_errc::bad_option, .file = {}, .option = bad});
-        record_log log(files, std::move(directory), options);
-        if (const auto done = log.recover(); !done.has_value()) return unexpected(done.error());
-        return log;
-    }
-    record_log(record_log&&) noexcept = default;
-    record_log& operator=(record_log&&) noexcept = default;
-    ~record_log() = default;
-
-    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
-
-    [[nodiscard]] std::uint64_t synced() const noexcept { return std::max(synced_, covered_); }
-
-    [[nodiscard]] std::uint64_t covered() const noexcept { return covered_; }
-
-    [[nodiscard]] std::size_t max_record_bytes() const noexcept {
-
-        return static_cast<std::size_t>(
-            std::min(options_.max_record_bytes, options_.max_collected_bytes));
-    }
-
-    [[nodiscard]] result<std::vector<std::byte>> read_snapshot() const;
-
-    template <class Visit>
-    result<void> replay(Visit&& visit);
-
-    result<void> repair();
-
-    result<std::uint64_t> append(std::span<const std::byte> record);
-
-    result<void> write();
-
-    result<void> sync();
-
-    result<void> begin_snapshot(std::uint64_t covers);
-
-    result<void> add_to_snapshot(std::span<const std::byte> part);
-
-    result<void> finish_snapshot();
-
-private:
-    struct segment {
-        std::uint64_t first;
-        std::uint64_t size;
-    };
-    struct snapshot {
-        std::uint64_t covers;
-        std::uint64_t size;
-        std::uint64_t unsynced;
-        std::uint32_t sum;
-    };
-    using reader = detail::segment_reader<Files>;
-
-    record_log(Files& files, std::string directory, const record_log_options& options)
-        : files_(files, std::move(directory)), options_(options) {}
-
-    [[nodiscard]] std::string path(const segment& s) const { return files_.path(s.first, ".log"); }
-    [[nodiscard]] std::string snapshot_path() const { return files_.path(covered_, ".snapshot"); }
-    [[nodiscard]] std::string new_segment() const { return files_.path("segment.new"); }
-    [[nodiscard]] std::string new_snapshot() const { return files_.path("snapshot.new"); }
-    result<reader> open(const segment& s) const {
-        return reader::open(files_.files(), path(s), s.size, s.first);
-    }
-
-    [[nodiscard]] detail::log_progress progress() const noexcept {
-        return {.synced = synced(), .covered = covered_, .segment = segments_.back().first};
-    }
-
-    void collect(std::span<const std::byte> record);
-    result<void> begin_segment();
-    result<void> add_segment(segment fresh);
-    void mark_synced();
-    [[nodiscard]] std::size_t covered_segments() const noexcept;
-    void remove_covered();
-    void skip_to_covered() noexcept;
-    result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
-
-    result<void> recover();
-    result<void> check_snapshots(const std::vector<file_entry>& found);
-    result<void> check_progress(const std::vector<file_entry>& found);
-    result<void> check_segments();
-    result<void> end_after_crash(reader& last);
-    result<void> copy_records(segment from, std::uint64_t end);
-
-    detail::log_files<Files> files_;
-    detail::progress_file<Files> progress_;
-    record_log_options options_;
-    std::uint32_t salt_ = 0;
-
-    std::vector<segment> segments_;
-
-    bool appending_ = false;
-
-    std::optional<std::vector<std::string>> leftovers_;
-
-    std::vector<std::byte> collected_;
-    std::uint64_t next_ = 1;
-    std::uint64_t written_ = 0;
-    std::uint64_t synced_ = 0;
-
-    std::uint64_t covered_ = 0;
-    std::uint64_t snapshot_size_ = 0;
-    std::optional<snapshot> begun_;
-};
-
-template <file_system Files>
-void record_log<Files>::collect(std::span<const std::byte> record) {
-    constexpr std::size_t header_size = detail::record_frame::header_size;
-    const std::size_t begin = collected_.size();
-    collected_.resize(begin + header_size);
-    collected_.insert(collected_.end(), record.data(), record.data() + record.size());
-    detail::record_frame{.number = next_,
-                         .size = static_cast<std::uint32_t>(record.size()),
-                         .unsynced = static_cast<std::uint32_t>(next_ - synced_),
-                         .sum = crc32c(record, salt_)}
-        .encode(salt_, std::span(collected_).subspan(begin).template first<header_size>());
-    ++next_;
-}
-
-template <file_system Files>
-auto record_log<Files>::append(std::span<const std::byte> record) -> result<std::uint64_t> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return unexpected(usable.error());
-    if (leftovers_.has_value())
-        if (const auto done = repair(); !done.has_value()) return unexpected(done.error());
-    if (record.size() > max_record_bytes())
-        return detail::log_error(record_log_errc::record_too_large, files_.directory());
-    if (collected_.size() + record.size() > options_.max_collected_bytes)
-        return detail::log_error(record_log_errc::too_much_collected);
-    collect(record);
-    return next_ - 1;
-}
-
-template <file_system Files>
-auto record_log<Files>::write() -> result<void> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
-    if (collected_.empty()) return {};
-    if (!appending_ || segments_.back().size >= options_.segment_bytes)
-        if (const auto begun = begin_segment(); !begun.has_value()) return begun;
-    segment& last = segments_.back();
-    if (const auto done = files_.put(path(last), last.size, collected_); !done.has_value())
-        return done;
-    collected_.clear();
-    written_ = next_ - 1;
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::sync() -> result<void> {
-    if (const auto done = repair(); !done.has_value()) return done;
-    if (const auto done = write(); !done.has_value()) return done;
-    if (synced_ == written_) return {};
-    if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
-    mark_synced();
-    return {};
-}
-
-template <file_system Files>
-void record_log<Files>::mark_synced() {
-    synced_ = written_;
-    std::array<std::byte, detail::record_frame::header_size> mark{};
-    const detail::record_frame all{.number = synced_, .size = 0, .unsynced = 0, .sum = salt_};
-    all.encode(salt_, mark);
-    segment& last = segments_.back();
-    (void)files_.put(path(last), last.size, mark);
-    progress_.append(files_, progress(), salt_);
-}
-
-template <file_system Files>
-auto record_log<Files>::begin_segment() -> result<void> {
-    if (appending_) {
-        if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
-        synced_ = written_;
-    }
-    const std::uint64_t first = written_ + 1;
-    const auto size = files_.make(new_segment(), {.kind = 'r', .number = first, .salt = salt_});
-    if (!size.has_value()) return unexpected(size.error());
-    return add_segment({.first = first, .size = *size});
-}
-
-template <file_system Files>
-auto record_log<Files>::add_segment(segment fresh) -> result<void> {
-    if (const auto done = files_.publish(new_segment(), path(fresh)); !done.has_value())
-        return done;
-
-    if (!segments_.empty() && segments_.back().first == fresh.first) segments_.pop_back();
-    segments_.push_back(fresh);
-    appending_ = true;
-    remove_covered();
-    return progress_.replace(files_, progress(), salt_);
-}
-
-template <file_system Files>
-std::size_t record_log<Files>::covered_segments() const noexcept {
-    std::size_t count = 0;
-    while (count + 1 < segments_.size() && segments_[count + 1].first <= covered_ + 1) ++count;
-    return count;
-}
-
-template <file_system Files>
-void record_log<Files>::remove_covered() {
-    const std::size_t count = covered_segments();
-    for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
-    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
-}
-
-template <file_system Files>
-template <class Visit>
-auto record_log<Files>::replay(Visit&& visit) -> result<void> {
-    if (const auto done = write(); !done.has_value()) return done;
-    for (std::size_t i = 0; i < segments_.size(); ++i) {
-        const std::uint64_t end = i + 1 < segments_.size() ? segments_[i + 1].first : next_;
-        if (end <= covered_ + 1) continue;
-        auto records = open(segments_[i]);
-        if (!records.has_value()) return unexpected(records.error());
-        while (records->number() < end) {
-            const std::uint64_t number = records->number();
-            const auto record = records->next_whole();
-            if (!record.has_value()) return unexpected(record.error());
-            if (number <= covered_) continue;
-            if constexpr (std::is_void_v<decltype(visit(number, *record))>) {
-                visit(number, *record);
-            } else {
-                auto&& visited = visit(number, *record);
-                if (!detail::is_success(visited))
-                    return detail::log_error(record_log_errc::visit_failed, path(segments_[i]));
-
-                if constexpr (!detail::status_like<std::remove_cvref_t<decltype(visited)>>) {
-                    if (!visited) return {};
-                }
-            }
-        }
-    }
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::begin_snapshot(std::uint64_t covers) -> result<void> {
-    COTERIE_ASSERT(covers > 0 && covers >= covered_);
-    if (const auto done = repair(); !done.has_value()) return done;
-    begun_.reset();
-    const auto size = files_.make(new_snapshot(), {.kind = 's', .number = covers, .salt = salt_});
-    if (!size.has_value()) return unexpected(size.error());
-    begun_ = snapshot{.covers = covers, .size = *size, .unsynced = 0, .sum = salt_};
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::put_in_snapshot(snapshot& begun, std::span<const std::byte> data)
-    -> result<void> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
-    const auto done = files_.put(new_snapshot(), begun.size, data);
-    if (done.has_value()) return done;
-    begun_.reset();
-    files_.remove(new_snapshot());
-    return done;
-}
-
-template <file_system Files>
-auto record_log<Files>::add_to_snapshot(std::span<const std::byte> part) -> result<void> {
-    COTERIE_ASSERT(begun_.has_value());
-    snapshot& begun = *begun_;
-    if (const auto done = put_in_snapshot(begun, part); !done.has_value()) return done;
-    begun.sum = crc32c(part, begun.sum);
-    begun.unsynced += part.size();
-
-    constexpr std::uint64_t most_unsynced = 8 * 1024 * 1024;
-    if (begun.unsynced < most_unsynced) return {};
-    begun.unsynced = 0;
-    return files_.sync(new_snapshot());
-}
-
-template <file_system Files>
-auto record_log<Files>::finish_snapshot() -> result<void> {
-    COTERIE_ASSERT(begun_.has_value());
-    snapshot finished = *begun_;
-    std::array<std::byte, 4> sum{};
-    detail::store<std::endian::little>(finished.sum, sum.data());
-    if (const auto done = put_in_snapshot(finished, sum); !done.has_value()) return done;
-    begun_.reset();
-    const auto done = files_.publish(new_snapshot(), files_.path(finished.covers, ".snapshot"));
-    if (!done.has_value()) return done;
-    if (covered_ != 0 && covered_ != finished.covers) files_.remove(snapshot_path());
-    covered_ = finished.covers;
-    snapshot_size_ = finished.size;
-    if (covered_ >= next_) skip_to_covered();
-    remove_covered();
-    return progress_.replace(files_, progress(), salt_);
-}
-
-template <file_system Files>
-void record_log<Files>::skip_to_covered() noexcept {
-    collected_.clear();
-    written_ = synced_ = covered_;
-    next_ = covered_ + 1;
-    appending_ = false;
-}
-
-template <file_system Files>
-auto record_log<Files>::read_snapshot() const -> result<std::vector<std::byte>> {
-    std::vector<std::byte> data;
-    if (covered_ == 0) return data;
-    detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
-    const auto salt = detail::read_header(file, 's', covered_);
-    if (!salt.has_value()) return unexpected(salt.error());
-    constexpr std::uint64_t begin = detail::log_file_header::size;
-    data.resize(static_cast<std::size_t>(snapshot_size_ - begin));
-    if (const auto done = file.read(begin, data); !done.has_value())
-        return unexpected(done.error());
-    const auto damaged = detail::log_error(record_log_errc::damaged, file.path(), begin);
-    if (data.size() < 4) return damaged;
-    const auto sum = detail::load<std::uint32_t, std::endian::little>(&data[data.size() - 4]);
-    data.resize(data.size() - 4);
-    if (crc32c(data, *salt) != sum) return damaged;
-    return data;
-}
-
-template <file_system Files>
-auto record_log<Files>::recover() -> result<void> {
-    const auto no_log = detail::log_error(record_log_errc::no_log, files_.directory());
-    if (!options_.create && !files_.files().list(files_.directory()).has_value()) return no_log;
-    const auto found = files_.take();
-    if (!found.has_value()) return unexpected(found.error());
-    for (const file_entry& f : *found)
-        if (const auto first = detail::number_in(f.name, ".log"))
-            segments_.push_back({.first = *first, .size = f.size});
-    std::sort(segments_.begin(), segments_.end(),
-              [](const segment& a, const segment& b) { return a.first < b.first; });
-    salt_ = static_cast<std::uint32_t>(
-        hash_of(options_.key, files_.directory(), segments_.empty() ? 0 : segments_.back().first));
-    if (const auto done = check_snapshots(*found); !done.has_value()) return done;
-    if (const auto done = check_progress(*found); !done.has_value()) return done;
-    if (!segments_.empty()) {
-        if (const auto done = check_segments(); !done.has_value()) return done;
-        return options_.defer_repair ? result<void>() : repair();
-    }
-    if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
-    if (!options_.create) return no_log;
-    if (const auto done = repair(); !done.has_value()) return done;
-    return begin_segment();
-}
-
-template <file_system Files>
-auto record_log<Files>::repair() -> result<void> {
-    if (const auto usable = files_.usable(); !usable.has_value()) return usable;
-    if (!leftovers_.has_value()) return {};
-    for (const std::string& name : *leftovers_) files_.remove(files_.path(name));
-    remove_covered();
-    if (const std::uint64_t end = next_; synced_ + 1 < end) {
-        next_ = synced_ + 1;
-        const auto copied = copy_records(segments_.back(), end);
-        next_ = end;
-        collected_.clear();
-        if (!copied.has_value()) return copied;
-    }
-    leftovers_.reset();
-
-    if (segments_.empty() || progress_.last() == progress()) return {};
-    return progress_.replace(files_, progress(), salt_);
-}
-
-template <file_system Files>
-auto record_log<Files>::check_snapshots(const std::vector<file_entry>& found) -> result<void> {
-    for (const file_entry& f : found) {
-        const auto covers = detail::number_in(f.name, ".snapshot");
-        if (!covers.has_value() || *covers < covered_) continue;
-        covered_ = *covers;
-        snapshot_size_ = f.size;
-    }
-    if (covered_ != 0) {
-        detail::file_window<Files> file(files_.files(), snapshot_path(), snapshot_size_);
-        const auto salt = detail::read_header(file, 's', covered_);
-        if (!salt.has_value()) return unexpected(salt.error());
-    }
-    std::vector<std::string>& leftovers = leftovers_.emplace();
-    for (const file_entry& f : found)
-        if (detail::number_in(f.name, ".snapshot").value_or(covered_) != covered_ ||
-            f.name == "segment.new" || f.name == "snapshot.new" || f.name == progress_.new_name)
-            leftovers.push_back(f.name);
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::check_progress(const std::vector<file_entry>& found) -> result<void> {
-    for (const file_entry& f : found)
-        if (f.name == progress_.name)
-            if (const auto done = progress_.read(files_, f.size); !done.has_value()) return done;
-    const detail::log_progress& was = progress_.last();
-    if (covered_ < was.covered)
-        return detail::missing_records(files_.path(was.covered, ".snapshot"));
-    if ((segments_.empty() ? 0 : segments_.back().first) < was.segment)
-        return detail::missing_records(files_.path(was.segment, ".log"));
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::check_segments() -> result<void> {
-    const std::size_t first = covered_segments();
-    if (segments_[first].first > covered_ + 1)
-        return detail::log_error(record_log_errc::missing, path(segments_[first]));
-    for (std::size_t i = first;; ++i) {
-        const bool is_last = i + 1 == segments_.size();
-        const std::uint64_t end = is_last ? ~std::uint64_t{0} : segments_[i + 1].first;
-        auto records = open(segments_[i]);
-        if (!records.has_value()) return unexpected(records.error());
-        while (records->number() < end) {
-            const auto record = records->next();
-            if (!record.has_value()) return unexpected(record.error());
-            if (!record->has_value()) break;
-        }
-        if (is_last) return end_after_crash(*records);
-        if (records->number() == end) continue;
-        if (records->offset() == segments_[i].size)
-            return detail::missing_records(records->path(), records->offset());
-        return detail::log_error(record_log_errc::damaged, records->path(), records->offset());
-    }
-}
-
-template <file_system Files>
-auto record_log<Files>::end_after_crash(reader& last) -> result<void> {
-    const auto synced = last.find_synced();
-    if (!synced.has_value()) return unexpected(synced.error());
-    if (*synced >= last.number() && *synced > covered_)
-        return detail::log_error(record_log_errc::damaged, last.path(), last.offset());
-    synced_ = written_ = std::max(*synced, covered_);
-    next_ = std::max(written_ + 1, last.number());
-    if (next_ <= progress_.last().synced)
-        return detail::missing_records(last.path(), last.offset());
-    return {};
-}
-
-template <file_system Files>
-auto record_log<Files>::copy_records(segment from, std::uint64_t end) -> result<void> {
-    auto records = open(from);
-    if (!records.has_value()) return unexpected(records.error());
-    const auto size = files_.make(new_segment(), {.kind = 'r', .number = next_, .salt = salt_});
-    if (!size.has_value()) return unexpected(size.error());
-    segment fresh{.first = next_, .size = *size};
-    while (records->number() < end) {
-        const std::uint64_t number = records->number();
-        const auto record = records->next_whole();
-        if (!record.has_value()) return unexpected(record.error());
-        if (number < fresh.first) continue;
-        collect(*record);
-        constexpr std::size_t enough = 1024 * 1024;
-        if (collected_.size() < enough && records->number() < end) continue;
-        const auto done = files_.put(new_segment(), fresh.size, collected_);
-        if (!done.has_value()) return done;
-        collected_.clear();
-    }
-    written_ = next_ - 1;
-    if (const auto done = add_segment(fresh); !done.has_value()) return done;
-    mark_synced();
-    return files_.usable();
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS)
-
 // <coterie/consensus/restore.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -47409,8 +57609,13 @@ digest_form disk_state::begin_digest(R& r) {
 }
 
 template <class R>
-std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] std::size_t bytes) {
+std::optional<std::uint64_t> disk_state::continue_digest(R& r, std::size_t bytes) {
     if (!has_prefetched(digest_prefetch_)) return std::nullopt;
+    return digest_step(r, bytes);
+}
+
+template <class R>
+std::optional<std::uint64_t> disk_state::digest_step(R& r, [[maybe_unused]] std::size_t bytes) {
     state_store& store = store_of(r);
     std::optional<std::uint64_t> digest;
     if constexpr (requires { r.machine_.begin_state_digest(); })
@@ -47981,7 +58186,6 @@ void replicated_requests<Hosted, Machine, Event>::verify_replicas(
 
 #if defined(COTERIE_WITH_COORDINATION)
 #include <iterator>
-#include <map>
 #include <set>
 #include <variant>
 
@@ -51536,2056 +61740,6 @@ COTERIE_DETAIL_DECL std::optional<steady_time> server::next_deadline() const {
 #endif
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM)
-#include <map>
-
-// <coterie/core/callback_slot.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <class... Arguments>
-class callback_slot {
-public:
-
-    void set(callback<void(Arguments...)> f) {
-        const running here(*this);
-        next_ = std::move(f);
-        is_next_set_ = true;
-    }
-
-    void operator()(Arguments... arguments) {
-        const running here(*this);
-        if (present_) present_(std::forward<Arguments>(arguments)...);
-    }
-
-private:
-
-    class running {
-    public:
-        explicit running(callback_slot& slot) noexcept : slot_(slot) { ++slot.depth_; }
-        running(const running&) = delete;
-        running& operator=(const running&) = delete;
-        ~running() {
-            if (--slot_.depth_ == 0 && std::exchange(slot_.is_next_set_, false))
-                slot_.present_ = std::move(slot_.next_);
-        }
-
-    private:
-        callback_slot& slot_;
-    };
-
-    callback<void(Arguments...)> present_;
-    callback<void(Arguments...)> next_;
-    int depth_ = 0;
-    bool is_next_set_ = false;
-};
-
-}
-
-// <coterie/core/host_timer.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-struct host_timer {
-
-    steady_time when{};
-    std::uint64_t serial = 0;
-
-    friend auto operator<=>(const host_timer&, const host_timer&) = default;
-};
-
-}
-
-// <coterie/core/detail/call_table.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-class host;
-}
-
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-class any_hosted;
-
-class any_call {
-public:
-    any_call() = default;
-    any_call(const any_call&) = delete;
-    any_call& operator=(const any_call&) = delete;
-    virtual ~any_call() = default;
-
-    using next_step = std::optional<call_id>;
-
-    virtual next_step advance() = 0;
-
-    virtual next_step take(const void* event) = 0;
-    [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
-    virtual abandoned abandon() = 0;
-
-    virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
-
-    virtual void complete() = 0;
-};
-
-class call_table {
-public:
-    call_table(host& on, any_hosted& owner) noexcept;
-
-    call_id begin(any_call* call, std::optional<steady_time> deadline);
-
-    bool respond(const responses& to, const void* event);
-    bool cancel(call_id id);
-
-    void stop();
-
-    void drop_released_forms() noexcept;
-
-    void complete_deferred();
-
-    int beginnings = 0;
-
-private:
-    struct entry {
-        entry(any_call* owned, std::optional<steady_time> until) noexcept
-            : call(owned), deadline(until) {}
-        entry(const entry&) = delete;
-        entry& operator=(const entry&) = delete;
-        ~entry() { delete call; }
-
-        any_call*
-            call;
-        std::optional<steady_time> deadline;
-        host_timer timer;
-    };
-    using entries = std::map<call_id, entry>;
-
-    using taken_call = entries::node_type;
-
-    static constexpr std::chrono::milliseconds poll_interval{10};
-
-    static constexpr std::chrono::milliseconds refusal_delay{1};
-
-    [[nodiscard]] static bool is_polled(call_id id) noexcept {
-        return id.series == static_cast<std::uint8_t>(call_series::polled);
-    }
-    void wait(taken_call taken, call_id awaited);
-    void on_timer(call_id id);
-    taken_call give_up(entries::iterator at, call_errc why);
-    void retire(taken_call& taken);
-    void complete(taken_call taken);
-    void defer(taken_call taken, std::chrono::nanoseconds delay);
-
-    host* host_;
-    any_hosted* owner_;
-    entries waiting_;
-    std::vector<taken_call> deferred_;
-
-    std::map<std::uint64_t, call_id> moved_;
-};
-
-}
-
-// <coterie/core/detail/type_tag.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-struct type_tag {
-    const char* name;
-};
-
-template <class T>
-inline constexpr type_tag tag_of{text_with_name_of<T>()};
-
-[[nodiscard]] inline bool is_same_type(const type_tag& a, const type_tag& b) noexcept {
-    return &a == &b || std::strcmp(a.name, b.name) == 0;
-}
-
-template <class T>
-[[nodiscard]] bool is_tag_of(const type_tag& tag) noexcept {
-    return is_same_type(tag, tag_of<T>);
-}
-
-}
-
-// <coterie/core/detail/host_observer.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-class any_hosted;
-struct host_access;
-
-enum class host_drop : std::uint8_t {
-    undecodable,
-    other_version,
-    unknown_protocol,
-    overloaded,
-    refused,
-    bad_packet,
-    foreign_handshake,
-    unknown_peer,
-    unreachable,
-};
-
-class host_observer {
-public:
-    host_observer() = default;
-    host_observer(const host_observer&) = delete;
-    host_observer& operator=(const host_observer&) = delete;
-    virtual ~host_observer() = default;
-
-    virtual void dropped(const any_hosted* p, host_drop why, const std::string& peer,
-                         const char* reason) = 0;
-
-    virtual void emitted(const any_hosted& p, const type_tag& type, int kind,
-                         std::string_view node) = 0;
-    virtual void took_snapshot(const any_hosted& p, std::size_t bytes) = 0;
-
-    virtual void wrote(const any_hosted& p, const record_log_error* error) = 0;
-
-    virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
-    virtual void met(const std::string& peer) = 0;
-    virtual void stream_changed(const std::string& peer, stream_state state) = 0;
-
-    virtual void woke() = 0;
-};
-
-template <class Event>
-void observe(host_observer& observer, const any_hosted& p, const Event& e) {
-    if constexpr (requires { requires std::is_enum_v<decltype(e.what)>; }) {
-        [[maybe_unused]] const type_tag& type = tag_of<decltype(e.what)>;
-        if constexpr (requires { requires std::is_same_v<decltype(e.node), std::string>; })
-            observer.emitted(p, type, static_cast<int>(e.what), e.node);
-        else if constexpr (requires { requires std::is_same_v<decltype(e.member), std::string>; })
-            observer.emitted(p, type, static_cast<int>(e.what), e.member);
-    }
-}
-
-}
-
-// <coterie/core/group_commit.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-class any_record_log {
-public:
-    using error = record_log_error;
-
-    any_record_log() = default;
-    any_record_log(const any_record_log&) = delete;
-    any_record_log& operator=(const any_record_log&) = delete;
-    virtual ~any_record_log() = default;
-
-    [[nodiscard]] virtual std::uint64_t next() const = 0;
-    [[nodiscard]] virtual std::uint64_t covered() const = 0;
-    [[nodiscard]] virtual std::size_t max_record_bytes() const { return ~std::size_t{0}; }
-    virtual expected<std::vector<std::byte>, error> read_snapshot() = 0;
-    virtual expected<void, error> replay(
-        callback<bool(std::uint64_t, std::span<const std::byte>)> visit) = 0;
-    virtual expected<void, error> repair() { return {}; }
-    virtual expected<std::uint64_t, error> append(std::span<const std::byte> record) = 0;
-    virtual expected<void, error> write() = 0;
-    virtual expected<void, error> sync() = 0;
-    virtual expected<void, error> begin_snapshot(std::uint64_t covers) = 0;
-    virtual expected<void, error> add_to_snapshot(std::span<const std::byte> part) = 0;
-    virtual expected<void, error> finish_snapshot() = 0;
-};
-
-template <class Files>
-class record_log_on : public any_record_log {
-public:
-    explicit record_log_on(record_log<Files> log) : log_(std::move(log)) {}
-
-    [[nodiscard]] std::uint64_t next() const override { return log_.next(); }
-    [[nodiscard]] std::uint64_t covered() const override { return log_.covered(); }
-    [[nodiscard]] std::size_t max_record_bytes() const override { return log_.max_record_bytes(); }
-    expected<std::vector<std::byte>, error> read_snapshot() override {
-        return log_.read_snapshot();
-    }
-    expected<void, error> replay(
-        callback<bool(std::uint64_t, std::span<const std::byte>)> visit) override {
-        return log_.replay(visit);
-    }
-    expected<void, error> repair() override { return log_.repair(); }
-    expected<std::uint64_t, error> append(std::span<const std::byte> record) override {
-        return log_.append(record);
-    }
-    expected<void, error> write() override { return log_.write(); }
-    expected<void, error> sync() override { return log_.sync(); }
-    expected<void, error> begin_snapshot(std::uint64_t covers) override {
-        return log_.begin_snapshot(covers);
-    }
-    expected<void, error> add_to_snapshot(std::span<const std::byte> part) override {
-        return log_.add_to_snapshot(part);
-    }
-    expected<void, error> finish_snapshot() override { return log_.finish_snapshot(); }
-
-private:
-    record_log<Files> log_;
-};
-
-class group_commit {
-public:
-    using error = record_log_error;
-
-    static constexpr std::size_t snapshot_part = std::size_t{1} << 20;
-
-    static constexpr std::size_t most_collected = std::size_t{8} << 20;
-
-    explicit group_commit(any_record_log* log) noexcept;
-    group_commit(const group_commit&) = delete;
-    group_commit& operator=(const group_commit&) = delete;
-    ~group_commit();
-
-    [[nodiscard]] any_record_log& log() noexcept { return *log_; }
-
-    void add(persist_token token, std::span<const std::byte> record);
-
-    void add_snapshot(persist_token covers, std::vector<std::byte> bytes) {
-        add_snapshot(covers, {}, std::move(bytes));
-    }
-
-    void add_snapshot(persist_token covers, std::vector<std::byte> head,
-                      std::vector<std::byte> bytes);
-
-    [[nodiscard]] bool can_begin() const noexcept { return !is_under_way_ && !is_idle(); }
-
-    [[nodiscard]] std::size_t waiting_bytes() const noexcept { return waiting_.bytes.size(); }
-
-    [[nodiscard]] bool is_idle() const noexcept {
-        return !is_under_way_ && waiting_.ends.empty() && !snapshot_.has_value() &&
-               !next_snapshot_.has_value();
-    }
-
-    void begin();
-
-    expected<void, error> write();
-
-    expected<void, error> sync();
-
-    persist_token finish();
-
-private:
-    struct group {
-        std::vector<std::byte> bytes;
-        std::vector<std::size_t> ends;
-        persist_token last = 0;
-
-        void clear() noexcept {
-            bytes.clear();
-            ends.clear();
-        }
-    };
-    struct snapshot {
-        persist_token covers;
-        std::vector<std::byte> head;
-        std::vector<std::byte> bytes;
-        bool takes_token;
-        std::size_t written = 0;
-        bool is_begun = false;
-    };
-
-    expected<void, error> write_records();
-    expected<void, error> write_part(snapshot& s);
-
-    any_record_log* log_;
-    group waiting_;
-    group under_way_;
-    std::size_t appended_ = 0;
-    std::size_t collected_ = 0;
-    std::optional<snapshot> snapshot_;
-    std::optional<snapshot> next_snapshot_;
-    persist_token last_;
-    persist_token durable_;
-    persist_token covered_;
-    bool is_under_way_ = false;
-};
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL void group_commit::add(persist_token token, std::span<const std::byte> record) {
-    COTERIE_ASSERT(token == last_ + 1);
-    last_ = waiting_.last = token;
-    waiting_.bytes.insert(waiting_.bytes.end(), record.data(), record.data() + record.size());
-    waiting_.ends.push_back(waiting_.bytes.size());
-}
-
-COTERIE_DETAIL_DECL void group_commit::add_snapshot(persist_token covers,
-                                                    std::vector<std::byte> head,
-                                                    std::vector<std::byte> bytes) {
-    COTERIE_ASSERT(0 < covers && covers <= last_ + 1);
-    if (covers < covered_) return;
-    covered_ = covers;
-    const bool takes_token = covers == last_ + 1;
-    if (takes_token) {
-        last_ = covers;
-        waiting_.clear();
-    } else if (next_snapshot_.has_value() && next_snapshot_->takes_token) {
-        return;
-    }
-    next_snapshot_.emplace(snapshot{covers, std::move(head), std::move(bytes), takes_token});
-}
-
-COTERIE_DETAIL_DECL void group_commit::begin() {
-    COTERIE_ASSERT(can_begin());
-    is_under_way_ = true;
-    appended_ = collected_ = 0;
-    if (next_snapshot_.has_value() && (!snapshot_.has_value() || next_snapshot_->takes_token))
-        snapshot_ = std::exchange(next_snapshot_, std::nullopt);
-    if (snapshot_.has_value() && snapshot_->takes_token) return;
-    std::swap(waiting_, under_way_);
-}
-
-COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_records() {
-    const std::span<const std::byte> all(under_way_.bytes);
-    while (appended_ < under_way_.ends.size()) {
-        if (collected_ >= most_collected) {
-            if (auto written = log_->write(); !written.has_value()) return written;
-            collected_ = 0;
-        }
-        const std::size_t begin = appended_ == 0 ? 0 : under_way_.ends[appended_ - 1];
-        const std::size_t size = under_way_.ends[appended_] - begin;
-        auto number = log_->append(all.subspan(begin, size));
-
-        if (!number.has_value() && number.error().code == record_log_errc::too_much_collected) {
-            if (auto written = log_->write(); !written.has_value()) return written;
-            number = log_->append(all.subspan(begin, size));
-        }
-        if (!number.has_value()) return unexpected(number.error());
-        ++appended_;
-        COTERIE_ASSERT(*number == under_way_.last - (under_way_.ends.size() - appended_));
-        collected_ += size;
-    }
-    return log_->write();
-}
-
-COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(snapshot& s) {
-    if (!s.is_begun) {
-        if (auto begun = log_->begin_snapshot(s.covers); !begun.has_value()) return begun;
-        if (!s.head.empty())
-            if (auto added = log_->add_to_snapshot(s.head); !added.has_value()) return added;
-        s.is_begun = true;
-        s.written = 0;
-    }
-    std::span<const std::byte> part = std::span<const std::byte>(s.bytes).subspan(s.written);
-    if (part.size() > snapshot_part) part = part.first(snapshot_part);
-    auto added = log_->add_to_snapshot(part);
-    if (added.has_value())
-        s.written += part.size();
-    else
-        s.is_begun = false;
-    return added;
-}
-
-COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write() {
-    COTERIE_ASSERT(is_under_way_);
-    if (auto written = write_records(); !written.has_value()) return written;
-    return snapshot_.has_value() ? write_part(*snapshot_) : expected<void, error>();
-}
-
-COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::sync() {
-    COTERIE_ASSERT(is_under_way_);
-    if (!under_way_.ends.empty()) {
-        if (auto synced = log_->sync(); !synced.has_value()) return synced;
-    }
-    if (!snapshot_.has_value() || snapshot_->written < snapshot_->bytes.size()) return {};
-    auto finished = log_->finish_snapshot();
-    if (!finished.has_value()) snapshot_->is_begun = false;
-    return finished;
-}
-
-COTERIE_DETAIL_DECL persist_token group_commit::finish() {
-    COTERIE_ASSERT(is_under_way_);
-    is_under_way_ = false;
-    if (!under_way_.ends.empty()) durable_ = under_way_.last;
-    under_way_.clear();
-    if (snapshot_.has_value() && snapshot_->written == snapshot_->bytes.size()) {
-        if (durable_ < snapshot_->covers) durable_ = snapshot_->covers;
-        snapshot_.reset();
-    }
-    return durable_;
-}
-
-COTERIE_DETAIL_DECL group_commit::group_commit(any_record_log* log) noexcept
-    : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
-
-COTERIE_DETAIL_DECL group_commit::~group_commit() { delete log_; }
-
-#endif
-
-}
-
-// <coterie/core/host_status.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-enum class host_errc : std::uint8_t {
-
-    name_taken,
-
-    bad_name,
-
-    no_storage,
-
-    storage,
-
-    disk_full,
-
-    bad_record,
-};
-
-[[nodiscard]] constexpr const char* describe(host_errc code) noexcept {
-    switch (code) {
-        case host_errc::name_taken: return "a protocol with this name is already running";
-        case host_errc::bad_name: return "the name of a protocol has 1 to 64 characters";
-        case host_errc::no_storage: return "no storage directory was given";
-        case host_errc::storage: return "cannot read what is stored";
-        case host_errc::disk_full: return "the disk is too full to recover what is stored";
-        case host_errc::bad_record: return "cannot decode what is stored";
-    }
-    return "unknown host error";
-}
-
-struct host_error {
-    host_errc code;
-    std::string detail;
-
-    void append_to(std::string& out) const {
-        out += describe(code);
-        if (!detail.empty()) (out += ": ") += detail;
-    }
-
-    friend bool operator==(const host_error&, const host_error&) = default;
-};
-
-namespace detail {
-
-[[nodiscard]] constexpr bool found_no_room(const record_log_error& why) noexcept {
-    return why.code == record_log_errc::no_space ||
-           (why.code == record_log_errc::files_failed && why.cause == file_errc::no_space);
-}
-
-}
-
-[[nodiscard]] COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why);
-
-struct host_status {
-    std::uint64_t sent = 0;
-    std::uint64_t received = 0;
-    std::uint64_t unknown_protocol = 0;
-    std::uint64_t undecodable = 0;
-    std::uint64_t refused = 0;
-    std::uint64_t overloaded = 0;
-    std::uint64_t groups = 0;
-    bool is_disk_full = false;
-    std::uint64_t exceptions = 0;
-
-    void append_to(std::string& out) const;
-
-    friend bool operator==(const host_status&, const host_status&) = default;
-};
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why) {
-    return {detail::found_no_room(why) ? host_errc::disk_full : host_errc::storage, to_string(why)};
-}
-
-COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
-    append_field(out, "sent", sent);
-    append_field(out, "received", received);
-    append_field(out, "unknown_protocol", unknown_protocol);
-    append_field(out, "undecodable", undecodable);
-    append_field(out, "refused", refused);
-    append_field(out, "overloaded", overloaded);
-    append_field(out, "groups", groups);
-    append_field(out, "is_disk_full", is_disk_full);
-    append_field(out, "exceptions", exceptions);
-}
-
-#endif
-
-}
-
-// <coterie/core/hosted.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-class host;
-
-template <class P>
-concept hostable_protocol =
-    monitored_protocol<P> && std::same_as<typename P::address, std::string> &&
-    versioned<typename P::message> &&
-    (!persistent_protocol<P> ||
-     (recoverable_protocol<P> && versioned<typename P::record> && versioned<typename P::snapshot>));
-
-namespace detail {
-
-struct call_access;
-
-class any_hosted {
-public:
-    any_hosted(const any_hosted&) = delete;
-    any_hosted& operator=(const any_hosted&) = delete;
-    virtual ~any_hosted();
-
-    [[nodiscard]] const std::string& name() const noexcept { return name_; }
-
-protected:
-    any_hosted(host& on, std::string name, const type_tag* type) noexcept;
-
-    [[nodiscard]] steady_time now() const;
-    bool cancel(call_id id);
-
-    void tear();
-
-    [[nodiscard]] std::uint8_t version_of_peer(const std::string& peer, std::uint8_t oldest) const;
-    void set_version_of_peer(const std::string& peer, std::uint8_t version, std::uint8_t oldest);
-
-    using loader = callback<std::optional<std::string>(persist_token, reader&)>;
-    [[nodiscard]] std::optional<host_error> read_log(loader restore, loader replay);
-    [[nodiscard]] std::optional<host_error> repair_log();
-
-    host* host_;
-    std::string name_;
-    group_commit* log_ = nullptr;
-    call_table calls_;
-    persist_token durable_ = 0;
-    bool is_torn_ = false;
-
-private:
-    friend host;
-    friend call_access;
-    friend call_table;
-    friend host_access;
-
-    virtual void step(callback<void()> work) = 0;
-    virtual void wake() = 0;
-    virtual void receive(const std::string& from, channel via, reader& r) = 0;
-    virtual void persisted(persist_token token) = 0;
-    virtual void stream_changed(const std::string& peer, stream_state state) = 0;
-    virtual void met(const std::string& peer) = 0;
-    [[nodiscard]] virtual std::optional<steady_time> next_deadline() const = 0;
-    virtual void append_status(std::string& out) const = 0;
-
-    [[nodiscard]] virtual std::size_t held() const noexcept = 0;
-    [[nodiscard]] virtual bool is_flushed() const = 0;
-
-    using turn = std::pair<steady_time, std::size_t>;
-
-    static constexpr std::size_t most_versions = 4096;
-
-    std::map<std::string, std::size_t, std::less<>> versions_;
-    turn turn_;
-    const type_tag* type_;
-    std::optional<record_log_error> problem_;
-};
-
-inline constexpr decode_limits own_limits = [] {
-    decode_limits limits = stored_limits();
-    limits.written_by = wire_release::commit_ec43dc4;
-    return limits;
-}();
-
-template <class P, class Hosted>
-struct requests_of : calls_of<P, Hosted> {};
-template <class P, class Hosted>
-    requires requires { typename P::template hosted_requests<Hosted>; }
-struct requests_of<P, Hosted> {
-    using type = typename P::template hosted_requests<Hosted>;
-};
-
-template <class Hosted, class Call, class Done>
-class typed_call;
-
-}
-
-template <hostable_protocol P>
-class hosted final : public detail::any_hosted, public detail::requests_of<P, hosted<P>>::type {
-public:
-    using message = typename P::message;
-    using output = typename P::output;
-    using event = std::remove_cvref_t<decltype(std::declval<output&>().events[0].event)>;
-
-    [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
-
-    template <std::invocable<P&, steady_time, typename P::output&> F>
-    decltype(auto) call(F&& f);
-
-    void on_event(callback<void(const event&)> handler) { handler_.set(std::move(handler)); }
-
-    void subscribe(callback<void(const event&)> listener) {
-        listeners_.emplace(listeners_.size(), std::move(listener));
-    }
-
-    bool cancel(call_id id) { return any_hosted::cancel(id); }
-
-private:
-    friend host;
-    friend detail::call_access;
-    friend detail::call_front<hosted>;
-    friend typename detail::requests_of<P, hosted>::type;
-    template <class Hosted, class Call, class Done>
-    friend class detail::typed_call;
-    static constexpr bool is_persistent = persistent_protocol<P>;
-    using codec_type = versioned_codec<message>;
-
-    hosted(host& on, std::string name, P p)
-        : any_hosted(on, std::move(name), &detail::tag_of<P>), protocol_(std::move(p)) {}
-
-    std::optional<host_error> recover();
-    void step(callback<void()> work) override;
-    void wake() override;
-    void receive(const std::string& from, channel via, reader& r) override;
-    void persisted(persist_token token) override;
-    void stream_changed(const std::string& peer, stream_state state) override;
-    void met(const std::string& peer) override;
-    [[nodiscard]] std::optional<steady_time> next_deadline() const override {
-        return is_started_ ? protocol_.next_deadline() : steady_time::min();
-    }
-    void append_status(std::string& out) const override { protocol_.status().append_to(out); }
-    [[nodiscard]] std::size_t held() const noexcept override {
-        return held_messages_.size() + held_events_.size();
-    }
-    [[nodiscard]] bool is_flushed() const override {
-        if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
-        return true;
-    }
-
-    void start();
-
-    template <class Work>
-    void guard(Work&& work);
-    void tear_unless_intact();
-
-    template <class Call>
-    call_id start_call(Call what, saturated_nanoseconds timeout,
-                       callback<void(typename Call::result)> done) const {
-
-        auto& self = const_cast<hosted&>(*this);
-        return self.call_once(std::move(what), saturating_add(now(), timeout),
-                              [done = std::move(done)](typename Call::result result) mutable {
-                                  if (done) done(std::move(result));
-                              });
-    }
-
-    template <class Call, class Done>
-    call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
-
-    template <class Call, class Done>
-    call_id begin_call(Call what, std::optional<steady_time> deadline, Done done);
-
-    void carry_out();
-    void send_and_tell();
-    void persist();
-    void send(const outgoing<std::string, message>& m);
-    writer begin_packet(std::uint8_t version);
-    void tell(const event& e);
-    void refuse_version(const std::string& from, channel via);
-    [[nodiscard]] std::uint8_t version_for(const std::string& peer) const;
-    void remember_version(const std::string& peer, std::uint8_t newest);
-
-    P protocol_;
-    output out_;
-    output done_;
-    std::vector<outgoing<std::string, message>> held_messages_;
-    std::vector<outgoing_event<event>> held_events_;
-    callback_slot<const event&> handler_;
-
-    std::map<std::size_t, callback<void(const event&)>> listeners_;
-    std::vector<std::byte> packet_;
-    std::vector<std::byte> record_;
-
-    static constexpr std::uint8_t no_message = 0;
-    bool is_started_ = false;
-    int carrying_out_ = 0;
-};
-
-}
-
-// <coterie/core/basic_host.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-class host {
-public:
-
-    static constexpr std::size_t max_protocol_name = 64;
-
-    static constexpr std::size_t max_waiting_records = std::size_t{64} << 20;
-
-    static constexpr std::size_t max_waiting_answers = std::size_t{1} << 18;
-
-    host(const host&) = delete;
-    host& operator=(const host&) = delete;
-    virtual ~host();
-
-    [[nodiscard]] const std::string& name() const noexcept { return name_; }
-
-    [[nodiscard]] std::uint64_t boot() const noexcept { return boot_; }
-
-    [[nodiscard]] virtual steady_time now() const = 0;
-
-    [[nodiscard]] virtual wall_time wall_now() const { return system_clock().now(); }
-
-    [[nodiscard]] auto wall_clock() const noexcept {
-        struct clock {
-            const host* on;
-            [[nodiscard]] wall_time now() const { return on->wall_now(); }
-        };
-        return clock{this};
-    }
-
-    [[nodiscard]] rng& random() noexcept { return random_; }
-
-    [[nodiscard]] virtual std::string address() const = 0;
-
-    virtual bool learn(const std::string& peer, std::string_view address) = 0;
-
-    void on_peer(callback<void(const std::string&)> handler) {
-        peer_handler_.set(std::move(handler));
-    }
-
-    template <hostable_protocol P>
-    expected<hosted<P>*, host_error> add(std::string_view protocol_name, P p);
-
-    template <hostable_protocol P>
-    [[nodiscard]] hosted<P>* find(std::string_view protocol_name) const;
-
-    template <hostable_protocol P>
-    [[nodiscard]] bool runs(std::string_view protocol_name) const;
-
-    void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
-
-    void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }
-
-    template <std::integral Rep, class Period>
-        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
-    void after(std::chrono::duration<Rep, Period> d, callback<void()> f) {
-        set_timer(d, std::move(f));
-    }
-
-    host_timer set_timer(steady_time when, callback<void()> f);
-    host_timer set_timer(saturated_nanoseconds d, callback<void()> f) {
-        return set_timer(saturating_add(now(), d), std::move(f));
-    }
-
-    bool cancel_timer(host_timer timer);
-
-    [[nodiscard]] host_status status() const noexcept;
-
-    [[nodiscard]] bool is_stopped() const noexcept { return is_halted_; }
-
-    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
-
-    [[nodiscard]] std::string storage_problem() const;
-
-    [[nodiscard]] std::string status_text() const;
-
-protected:
-    host(std::string name, std::uint64_t boot, rng random);
-
-    bool receive(const std::string& from, channel via, std::span<const std::byte> packet,
-                 const decode_limits& limits = {});
-
-    void on_alarm();
-
-    void change_stream(const std::string& peer, stream_state state);
-
-    void meet(const std::string& peer);
-
-    [[nodiscard]] bool is_durable() const noexcept;
-
-    [[nodiscard]] bool is_flushed() const;
-
-    void refuse_calls(std::string reason);
-
-    void halt(std::string reason);
-
-    void halt_in_destructor();
-
-    template <class UserCode>
-    void run_guarded(UserCode&& code) {
-        detail::try_catch(code, [this] { keep_exception(); });
-    }
-
-    void end_protocols() noexcept;
-
-    void log_drop(const detail::any_hosted* p, detail::host_drop why, const std::string& peer,
-                  const char* reason = nullptr) {
-        if (observer_ != nullptr) observer_->dropped(p, why, peer, reason);
-    }
-
-    [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
-
-    bool wants_labels_ = false;
-
-private:
-    template <hostable_protocol P>
-    friend class hosted;
-    friend detail::any_hosted;
-    friend detail::call_access;
-    friend detail::call_table;
-    friend detail::host_access;
-
-    using timer_map = std::map<host_timer, callback<void()>>;
-
-    virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
-                          std::string_view label) = 0;
-
-    virtual void set_alarm(std::optional<steady_time> when) = 0;
-
-    virtual expected<any_record_log*, host_error> open_log(const std::string& protocol_name) = 0;
-
-    virtual void write_group(group_commit& group,
-                             callback<void(const expected<void, record_log_error>&)> done) = 0;
-
-    virtual void on_storage_failure(const record_log_error& error) = 0;
-
-    [[nodiscard]] virtual host_traits traits() const { return {.boot = boot_}; }
-
-    virtual void append_status(std::string&  ) const {}
-
-    virtual void take_members(const std::string&  ,
-                              std::vector<std::string>&&  ) {}
-
-    virtual void expect_address_gossip() {}
-
-    virtual void on_protocol_failure() {}
-
-    virtual void rethrow_later(callback<void()> rethrow);
-
-    virtual void assert_own_thread() const {}
-
-    void keep_exception();
-    void rethrow_next();
-    void halt_on_failure(std::string reason);
-    void defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay);
-    void complete_deferred_calls();
-    [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
-    void run_timers(steady_time time);
-    void wake_protocols(steady_time time);
-    [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
-    void adopt(detail::any_hosted* p);
-    [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
-                                         const detail::type_tag& type) const;
-    void store(detail::any_hosted& p);
-    void write(detail::any_hosted& p);
-    void finish_store(detail::any_hosted& p, const expected<void, record_log_error>& result);
-    void schedule(detail::any_hosted& p);
-    void arm();
-    [[nodiscard]] detail::any_hosted* find_any(std::string_view protocol_name) const noexcept;
-
-    static constexpr std::chrono::milliseconds disk_full_retry{100};
-
-    std::string name_;
-    std::uint64_t boot_;
-    rng random_;
-    host_status status_;
-    std::vector<detail::any_hosted*> protocols_;
-
-    std::map<std::string, std::size_t, std::less<>> places_;
-    std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
-    std::vector<detail::any_hosted*> due_;
-    timer_map timers_;
-    timer_map::node_type spare_timer_;
-    std::uint64_t last_timer_ = 0;
-
-    std::uint64_t last_call_ = 0;
-    callback_slot<const std::string&> peer_handler_;
-    std::optional<steady_time> alarm_;
-    detail::host_observer* observer_ = nullptr;
-
-    std::vector<detail::any_hosted*> deferring_;
-    steady_time deferred_until_ = steady_time::max();
-
-    std::vector<callback<void()>> thrown_;
-    std::optional<std::string> stop_reason_;
-    std::string failure_;
-    bool is_halted_ = false;
-};
-
-}
-
-// <coterie/core/detail/counted_scope.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-class counted_scope {
-public:
-    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
-    counted_scope(const counted_scope&) = delete;
-    counted_scope& operator=(const counted_scope&) = delete;
-    ~counted_scope() { --*count_; }
-
-private:
-    int* count_;
-};
-
-}
-
-// <coterie/core/impl/call_table.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL call_table::call_table(host& on, any_hosted& owner) noexcept
-    : host_(&on), owner_(&owner) {}
-
-COTERIE_DETAIL_DECL call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
-    const std::uint64_t serial = ++host_->last_call_;
-    taken_call taken =
-        waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
-    any_call::next_step awaited;
-    if (host_->stop_reason_.has_value()) {
-        call->fail(call_errc::stopped, false, *host_->stop_reason_);
-    } else if (deadline.has_value() && *deadline <= host_->now()) {
-        call->fail(call_errc::timed_out, false, {});
-    } else if (deadline.has_value() && waiting_.size() >= host_->traits().max_calls) {
-        call->fail(call_errc::overloaded, false, {});
-    } else {
-        awaited = call->advance();
-    }
-    if (!awaited.has_value()) {
-        defer(std::move(taken),
-              call->has_succeeded() ? std::chrono::milliseconds(0) : refusal_delay);
-        return {};
-    }
-    awaited->serial = serial;
-    taken.key() = *awaited;
-    wait(std::move(taken), *awaited);
-    return *awaited;
-}
-
-COTERIE_DETAIL_DECL void call_table::wait(taken_call taken, call_id awaited) {
-    const call_id id{awaited.series, awaited.number, taken.key().serial};
-    if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
-    entry& e = taken.mapped();
-    host_->cancel_timer(e.timer);
-    steady_time wake_at = e.deadline.value_or(steady_time::max());
-    if (is_polled(id)) {
-
-        const auto slowdown = static_cast<std::int64_t>(1 + waiting_.size() / 1'000);
-        wake_at = std::min(wake_at, saturating_add(host_->now(), slowdown * poll_interval));
-    }
-    if (wake_at != steady_time::max())
-        e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
-    waiting_.insert(std::move(taken));
-}
-
-COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* event) {
-    const auto series = static_cast<std::uint8_t>(to.series);
-
-    const std::uint64_t last_serial = host_->last_call_;
-    bool is_taken = false;
-    call_id id{.series = series, .number = to.first};
-    for (auto at = waiting_.upper_bound(id); at != waiting_.end(); at = waiting_.upper_bound(id)) {
-        id = at->first;
-        if (id.series != series || id.number > to.last) break;
-        if (id.serial > last_serial) continue;
-        taken_call taken = waiting_.extract(at);
-        any_call* const call = taken.mapped().call;
-        any_call::next_step awaited;
-        const auto fail = [&] {
-            call->fail(call_errc::exception, true, current_exception_text());
-            host_->keep_exception();
-        };
-        if (call != nullptr) try_catch([&] { awaited = call->take(event); }, fail);
-
-        is_taken = is_taken || !awaited.has_value() || is_polled(*awaited);
-        if (awaited.has_value())
-            wait(std::move(taken), *awaited);
-        else if (call != nullptr)
-            complete(std::move(taken));
-    }
-    return is_taken && !to.is_shared;
-}
-
-COTERIE_DETAIL_DECL void call_table::on_timer(call_id id) {
-
-    const auto at = waiting_.find(id);
-    if (at == waiting_.end()) return;
-    taken_call taken;
-    owner_->step([&] {
-        if (at->second.deadline <= host_->now())
-            taken = give_up(at, call_errc::timed_out);
-        else if (const any_call::next_step awaited = at->second.call->advance())
-            wait(waiting_.extract(at), *awaited);
-        else
-            taken = waiting_.extract(at);
-    });
-    if (!taken.empty()) complete(std::move(taken));
-}
-
-COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
-    const auto moved = moved_.find(id.serial);
-    const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
-    if (at == waiting_.end() || at->second.call == nullptr) return false;
-
-    const counted_scope inside(beginnings);
-    owner_->step([&] { defer(give_up(at, call_errc::cancelled), {}); });
-    return true;
-}
-
-COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
-    const call_id id = at->first;
-    const abandoned outcome = at->second.call->abandon();
-    at->second.call->fail(why, outcome != abandoned::never_sent, {});
-    taken_call taken = waiting_.extract(at);
-
-    if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
-    return taken;
-}
-
-COTERIE_DETAIL_DECL void call_table::stop() {
-    for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
-        taken_call taken = waiting_.extract(at);
-        if (taken.mapped().call == nullptr) continue;
-        taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
-        deferred_.push_back(std::move(taken));
-    }
-    if (beginnings > 0) return host_->defer_calls(*owner_, {});
-    complete_deferred();
-}
-
-COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
-    std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
-    std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
-}
-
-COTERIE_DETAIL_DECL void call_table::retire(taken_call& taken) {
-    host_->cancel_timer(taken.mapped().timer);
-    moved_.erase(taken.key().serial);
-}
-
-COTERIE_DETAIL_DECL void call_table::complete(taken_call taken) {
-    if (beginnings > 0) return defer(std::move(taken), {});
-    retire(taken);
-    host_->run_guarded([&] { taken.mapped().call->complete(); });
-}
-
-COTERIE_DETAIL_DECL void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
-    retire(taken);
-    deferred_.push_back(std::move(taken));
-    if (deferred_.size() == 1) host_->defer_calls(*owner_, delay);
-}
-
-COTERIE_DETAIL_DECL void call_table::complete_deferred() {
-    for (const taken_call& taken : std::exchange(deferred_, {}))
-        host_->run_guarded([&] { taken.mapped().call->complete(); });
-}
-
-#endif
-
-}
-
-// <coterie/core/impl/host_failures.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL void host::keep_exception() {
-    ++status_.exceptions;
-#ifdef __cpp_exceptions
-    rethrow_later([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
-#endif
-    if (has_log()) observer_->threw(nullptr, detail::current_exception_text());
-}
-
-COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
-    thrown_.push_back(std::move(rethrow));
-    arm();
-}
-
-COTERIE_DETAIL_DECL void host::rethrow_next() {
-    callback<void()> rethrow = std::move(thrown_.front());
-    thrown_.erase(thrown_.begin());
-    arm();
-    rethrow();
-}
-
-COTERIE_DETAIL_DECL void host::refuse_calls(std::string reason) {
-    if (!is_halted_) stop_reason_ = std::move(reason);
-}
-
-COTERIE_DETAIL_DECL void host::halt(std::string reason) {
-    refuse_calls(std::move(reason));
-    if (std::exchange(is_halted_, true)) return;
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
-    arm();
-}
-
-COTERIE_DETAIL_DECL void host::halt_on_failure(std::string reason) {
-    failure_ = reason;
-    halt(std::move(reason));
-}
-
-COTERIE_DETAIL_DECL void host::halt_in_destructor() {
-    for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
-    if (is_halted_)
-        complete_deferred_calls();
-    else
-        halt("the host was destroyed");
-}
-
-#endif
-
-}
-
-// <coterie/core/impl/host_protocols.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <hostable_protocol P>
-expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
-    assert_own_thread();
-    if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
-    group_commit* log = nullptr;
-    if constexpr (persistent_protocol<P>) {
-        const auto opened = open_log(std::string(protocol_name));
-        constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
-        if (opened.has_value()) {
-            log = new group_commit(*opened);
-        } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
-            return unexpected(opened.error());
-        }
-    }
-    if constexpr (requires { p.run_on(host_traits()); }) {
-        const host_traits told = traits_for(protocol_name, log, detail::tag_of<P>);
-        detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
-    }
-    auto* const added = detail::on_exception(
-        [&] { return new hosted<P>(*this, std::string(protocol_name), std::move(p)); },
-        [&] { delete log; });
-    added->log_ = log;
-    if constexpr (persistent_protocol<P>) {
-
-        auto bad = detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
-        if (bad.has_value()) {
-            delete added;
-            return unexpected(*std::move(bad));
-        }
-    }
-    if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
-    adopt(added);
-    return added;
-}
-
-template <hostable_protocol P>
-hosted<P>* host::find(std::string_view protocol_name) const {
-    detail::any_hosted* const found = find_any(protocol_name);
-    if (found == nullptr) return nullptr;
-    COTERIE_ASSERT(detail::is_tag_of<P>(*found->type_));
-    return static_cast<hosted<P>*>(found);
-}
-
-template <hostable_protocol P>
-bool host::runs(std::string_view protocol_name) const {
-    const detail::any_hosted* const found = find_any(protocol_name);
-    return found != nullptr && detail::is_tag_of<P>(*found->type_);
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL host::host(std::string name, std::uint64_t boot, rng random)
-    : name_(std::move(name)), boot_(boot), random_(random) {}
-
-COTERIE_DETAIL_DECL host::~host() {
-    end_protocols();
-    delete observer_;
-}
-
-COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
-    std::string_view protocol_name) const {
-    if (protocol_name.empty() || protocol_name.size() > max_protocol_name)
-        return host_error{host_errc::bad_name, std::string(protocol_name)};
-    if (find_any(protocol_name) != nullptr)
-        return host_error{host_errc::name_taken, std::string(protocol_name)};
-    return std::nullopt;
-}
-
-COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
-    p->turn_ = {steady_time::min(), protocols_.size()};
-    protocols_.push_back(p);
-    places_[p->name_] = p->turn_.second;
-    deadlines_.emplace(p->turn_, p);
-    arm();
-}
-
-COTERIE_DETAIL_DECL host_status host::status() const noexcept {
-    host_status all = status_;
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_;
-            why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
-            all.is_disk_full = true;
-    return all;
-}
-
-COTERIE_DETAIL_DECL std::string host::storage_problem() const {
-    for (const detail::any_hosted* p : protocols_)
-        if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
-    return {};
-}
-
-COTERIE_DETAIL_DECL std::string host::status_text() const {
-    std::string text = "host ";
-    status().append_to(text);
-    append_status(text);
-    for (const detail::any_hosted* p : protocols_) {
-        ((text += '\n') += p->name_) += ' ';
-        p->append_status(text);
-    }
-    return text;
-}
-
-COTERIE_DETAIL_DECL host_traits host::traits_for(std::string_view protocol_name, group_commit* log,
-                                                 const detail::type_tag& type) const {
-    const auto less = [](std::size_t limit, std::size_t header) {
-        return limit < header ? 0 : limit - header;
-    };
-    host_traits told = traits();
-    told.limits.written_by = wire_release::commit_ec43dc4;
-
-    told.max_message = less(told.max_message, protocol_name.size() + 3);
-    if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
-    told.node = name_;
-    told.has_storage = log != nullptr;
-    for (const detail::any_hosted* other : protocols_)
-        told.instance += detail::is_same_type(type, *other->type_);
-    return told;
-}
-
-COTERIE_DETAIL_DECL detail::any_hosted* host::find_any(
-    std::string_view protocol_name) const noexcept {
-    const auto found = places_.find(protocol_name);
-    return found == places_.end() ? nullptr : protocols_[found->second];
-}
-
-COTERIE_DETAIL_DECL void host::end_protocols() noexcept {
-    places_.clear();
-    deadlines_.clear();
-    deferring_.clear();
-    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
-
-    std::exchange(timers_, {});
-}
-
-COTERIE_DETAIL_DECL bool host::is_durable() const noexcept {
-    for (const detail::any_hosted* p : protocols_)
-        if (p->log_ != nullptr && !p->log_->is_idle()) return false;
-    return true;
-}
-
-COTERIE_DETAIL_DECL bool host::is_flushed() const {
-    for (const detail::any_hosted* p : protocols_)
-        if (!p->is_flushed()) return false;
-    return true;
-}
-
-#endif
-
-}
-
-// <coterie/core/impl/host_timers.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL host_timer host::set_timer(steady_time when, callback<void()> f) {
-    assert_own_thread();
-    const host_timer timer{when, ++last_timer_};
-
-    if (spare_timer_.empty()) {
-        timers_.emplace_hint(timers_.end(), timer, std::move(f));
-    } else {
-        spare_timer_.key() = timer;
-        spare_timer_.mapped() = std::move(f);
-        timers_.insert(timers_.end(), std::move(spare_timer_));
-    }
-    arm();
-    return timer;
-}
-
-COTERIE_DETAIL_DECL bool host::cancel_timer(host_timer timer) {
-    if (timer.serial == 0) return false;
-    assert_own_thread();
-    const auto at = timers_.find(timer);
-    if (at == timers_.end()) return false;
-
-    const callback<void()> cancelled = take_timer(at);
-    arm();
-    return true;
-}
-
-COTERIE_DETAIL_DECL callback<void()> host::take_timer(timer_map::iterator at) {
-    spare_timer_ = timers_.extract(at);
-    return std::move(spare_timer_.mapped());
-}
-
-COTERIE_DETAIL_DECL void host::on_alarm() {
-    assert_own_thread();
-    const steady_time time = now();
-    alarm_.reset();
-    if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
-    run_timers(time);
-    wake_protocols(time);
-    if (has_log()) observer_->woke();
-    arm();
-    if (!thrown_.empty()) rethrow_next();
-}
-
-COTERIE_DETAIL_DECL void host::run_timers(steady_time time) {
-    std::size_t due = 0;
-    for (auto at = timers_.begin(); at != timers_.end() && at->first.when <= time; ++at) ++due;
-    for (; due > 0 && !is_halted_; --due) {
-        if (timers_.empty() || timers_.begin()->first.when > time) return;
-        run_guarded(take_timer(timers_.begin()));
-    }
-}
-
-COTERIE_DETAIL_DECL void host::wake_protocols(steady_time time) {
-    due_.clear();
-    for (auto at = deadlines_.begin(); at != deadlines_.end() && at->first.first <= time; ++at)
-        due_.push_back(at->second);
-    for (detail::any_hosted* p : due_)
-        if (!is_halted_) p->wake();
-}
-
-COTERIE_DETAIL_DECL void host::defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay) {
-    deferring_.push_back(&p);
-    deferred_until_ = std::min(deferred_until_, saturating_add(now(), delay));
-    arm();
-}
-
-COTERIE_DETAIL_DECL void host::complete_deferred_calls() {
-    deferred_until_ = steady_time::max();
-    for (detail::any_hosted* p : std::exchange(deferring_, {})) p->calls_.complete_deferred();
-}
-
-COTERIE_DETAIL_DECL void host::schedule(detail::any_hosted& p) {
-    const steady_time due = p.next_deadline().value_or(steady_time::max());
-    if (due == p.turn_.first || deadlines_.empty()) return;
-    auto entry = deadlines_.extract(p.turn_);
-    entry.key().first = p.turn_.first = due;
-    deadlines_.insert(std::move(entry));
-}
-
-COTERIE_DETAIL_DECL void host::arm() {
-    steady_time due = thrown_.empty() ? deferred_until_ : now();
-    if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
-    if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
-    const auto next = due == steady_time::max() ? std::nullopt : std::optional(due);
-    if (next == alarm_) return;
-    alarm_ = next;
-    set_alarm(next);
-}
-
-#endif
-
-}
-
-// <coterie/core/detail/typed_call.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class Hosted, class Call, class Done>
-class typed_call final : public any_call {
-public:
-    typed_call(Hosted& hosted, Call call, Done done)
-        : hosted_(&hosted), call_(std::move(call)), done_(std::move(done)) {}
-
-    next_step advance() override {
-        if constexpr (is_polled) {
-            return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
-        } else {
-            auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
-            if (!number.has_value()) return conclude(unexpected(std::move(number.error())));
-            request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
-            return request_;
-        }
-    }
-
-    next_step take([[maybe_unused]] const void* event) override {
-        if constexpr (is_polled)
-            return request_;
-        else
-            return conclude(
-                call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
-    }
-
-    [[nodiscard]] bool has_succeeded() const noexcept override {
-        return result_.has_value() && result_->has_value();
-    }
-
-    abandoned abandon() override {
-        auto& protocol = hosted_->protocol_;
-        const std::uint64_t number = request_.number;
-        if (!is_polled && request_ == call_id()) return abandoned::never_sent;
-        if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
-            return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
-        else
-            return is_polled ? abandoned::forgotten : abandoned::in_flight;
-    }
-
-    void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
-        error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
-
-        if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
-        result_.emplace(unexpect, std::move(why));
-    }
-
-    void complete() override {
-        if (result_.has_value()) done_(*std::move(result_));
-    }
-
-private:
-    using error = typename Call::error;
-    using result = typename Call::result;
-    static constexpr bool is_polled = Call::series == call_series::polled;
-
-    next_step conclude(std::optional<result> found) {
-        if (!found.has_value()) return request_;
-        const result& outcome = result_.emplace(*std::move(found));
-        if constexpr (requires { call_.can_retry(outcome.error()); }) {
-            if (!outcome.has_value() && call_.can_retry(outcome.error())) return request_ = {};
-        }
-        return std::nullopt;
-    }
-
-    Hosted* hosted_;
-    Call call_;
-    Done done_;
-    call_id request_;
-    std::optional<result> result_;
-};
-
-}
-
-// <coterie/core/impl/hosted_calls.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <hostable_protocol P>
-template <std::invocable<P&, steady_time, typename P::output&> F>
-decltype(auto) hosted<P>::call(F&& f) {
-    host_->assert_own_thread();
-    start();
-    const auto invoke = [&]() -> decltype(auto) {
-        return std::forward<F>(f)(protocol_, now(), out_);
-    };
-    const auto go_on = [this] {
-        tear_unless_intact();
-        carry_out();
-    };
-    if constexpr (std::is_void_v<std::invoke_result_t<F, P&, steady_time, output&>>) {
-        detail::on_exception(invoke, go_on);
-        carry_out();
-    } else {
-        auto result = detail::on_exception(invoke, go_on);
-        carry_out();
-        return result;
-    }
-}
-
-template <hostable_protocol P>
-void hosted<P>::tear_unless_intact() {
-    if constexpr (requires { protocol_.is_intact(); }) {
-        if (!protocol_.is_intact()) tear();
-    }
-}
-
-template <hostable_protocol P>
-template <class Work>
-void hosted<P>::guard(Work&& work) {
-    if (is_torn_) return;
-    detail::try_catch(work, [this] {
-        host_->keep_exception();
-        tear();
-    });
-}
-
-template <hostable_protocol P>
-void hosted<P>::start() {
-    if (is_started_) return;
-    is_started_ = true;
-    guard([this] {
-        protocol_.start(now(), out_);
-        persist();
-    });
-}
-
-template <hostable_protocol P>
-void hosted<P>::step(callback<void()> work) {
-    start();
-    if (host_->is_halted_) return;
-    guard(work);
-    carry_out();
-}
-
-template <hostable_protocol P>
-void hosted<P>::wake() {
-    const steady_time time = now();
-    const std::optional<steady_time> due = next_deadline();
-    if (!due.has_value() || *due > time) return host_->schedule(*this);
-    step([this, time, ticks = is_started_] {
-        if (ticks) protocol_.tick(time, out_);
-    });
-}
-
-template <hostable_protocol P>
-void hosted<P>::stream_changed(const std::string& peer, stream_state state) {
-    if constexpr (stream_protocol<P>)
-        step([&] { protocol_.stream_changed(peer, state, now(), out_); });
-}
-
-template <hostable_protocol P>
-void hosted<P>::met(const std::string& peer) {
-    if constexpr (peer_protocol<P>) step([&] { protocol_.met(peer, now(), out_); });
-}
-
-template <hostable_protocol P>
-template <class Call, class Done>
-call_id hosted<P>::begin_call(Call what, std::optional<steady_time> deadline, Done done) {
-
-    if constexpr (is_persistent) {
-        if (out_.snapshot.has_value()) guard([this] { persist(); });
-    }
-    return calls_.begin(
-        new detail::typed_call<hosted, Call, Done>(*this, std::move(what), std::move(done)),
-        deadline);
-}
-
-template <hostable_protocol P>
-template <class Call, class Done>
-call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Done done) {
-    host_->assert_own_thread();
-    const detail::counted_scope beginning(calls_.beginnings);
-    return call([&](P&, steady_time, output&) {
-        return begin_call(std::move(what), deadline, std::move(done));
-    });
-}
-
-inline steady_time detail::any_hosted::now() const { return host_->now(); }
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL detail::any_hosted::any_hosted(host& on, std::string name,
-                                                   const type_tag* type) noexcept
-    : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
-
-COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() { delete log_; }
-
-COTERIE_DETAIL_DECL bool detail::any_hosted::cancel(call_id id) {
-    host_->assert_own_thread();
-    return calls_.cancel(id);
-}
-
-COTERIE_DETAIL_DECL void detail::any_hosted::tear() {
-    is_torn_ = true;
-    if (host_->is_halted_) return;
-    const std::string what = current_exception_text();
-    if (host_->has_log()) host_->observer_->threw(this, what);
-    host_->halt_on_failure("an exception has left the state of " + name_ + " unknown: " + what);
-    host_->on_protocol_failure();
-}
-
-#endif
-
-}
-
-// <coterie/core/impl/hosted_messages.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <hostable_protocol P>
-void hosted<P>::receive(const std::string& from, channel via, reader& r) {
-    const std::uint8_t newest = r.version(0xFF);
-    const std::uint8_t version = r.version(0xFF);
-    if (r.ok() && (version < codec_type::oldest || version > codec_type::newest)) {
-        const std::uint8_t before = version_for(from);
-        remember_version(from, newest);
-        if (version != no_message) return refuse_version(from, via);
-
-        if (via == channel::stream && version_for(from) != before)
-            stream_changed(from, stream_state::broken);
-        return;
-    }
-
-    std::optional<expected<message, decode_error>> m;
-    if (r.ok()) host_->run_guarded([&] { m.emplace(codec_type::decode(r, version)); });
-    if (!m.has_value() || !m->has_value() || !r.finish()) {
-        ++host_->status_.undecodable;
-        return host_->log_drop(this, detail::host_drop::undecodable, from);
-    }
-    ++host_->status_.received;
-    remember_version(from, newest);
-    const message& decoded = **m;
-    step([&] {
-        const auto taken = protocol_.receive(from, decoded, now(), out_);
-        if (taken.has_value()) return;
-        ++host_->status_.refused;
-        const char* reason = nullptr;
-        if constexpr (described_enum<typename P::error>) reason = describe(taken.error());
-        host_->log_drop(this, detail::host_drop::refused, from, reason);
-    });
-}
-
-template <hostable_protocol P>
-void hosted<P>::refuse_version(const std::string& from, channel via) {
-    ++host_->status_.undecodable;
-    host_->log_drop(this, detail::host_drop::other_version, from);
-    {
-        const detail::counted_scope carrying(carrying_out_);
-        (void)begin_packet(no_message);
-        host_->transmit(from, via, packet_, host_->wants_labels_ ? name_ + " versions" : "");
-    }
-    carry_out();
-}
-
-template <hostable_protocol P>
-std::uint8_t hosted<P>::version_for(const std::string& peer) const {
-    if constexpr (codec_type::oldest < codec_type::newest)
-        return version_of_peer(peer, codec_type::oldest);
-    return codec_type::oldest;
-}
-
-template <hostable_protocol P>
-void hosted<P>::remember_version(const std::string& peer, std::uint8_t newest) {
-    if constexpr (codec_type::oldest < codec_type::newest)
-        set_version_of_peer(peer, std::min(newest, std::uint8_t{codec_type::newest}),
-                            codec_type::oldest);
-}
-
-template <hostable_protocol P>
-writer hosted<P>::begin_packet(std::uint8_t version) {
-    packet_.clear();
-    writer w(packet_);
-    w.string(name_);
-    w.version(codec_type::newest);
-    w.version(version);
-    return w;
-}
-
-template <hostable_protocol P>
-void hosted<P>::send(const outgoing<std::string, message>& m) {
-    std::uint8_t version = version_for(m.to);
-    if constexpr (requires { codec_type::version_of(m.message); })
-        version = codec_type::version_of(m.message);
-    writer w = begin_packet(version);
-    codec_type::encode(w, m.message, version);
-    std::string label;
-    if (host_->wants_labels_) {
-        label = name_;
-        if constexpr (text_form<message>) (label += ' ') += to_string(m.message);
-    }
-    ++host_->status_.sent;
-    host_->transmit(m.to, m.via, packet_, label);
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
-                                       std::span<const std::byte> packet,
-                                       const decode_limits& limits) {
-    if (is_halted_) return true;
-    decode_limits named = limits;
-    named.written_by = wire_release::commit_ec43dc4;
-    reader r(packet, named);
-    const std::string_view protocol_name = r.string();
-    detail::any_hosted* const p = r.ok() ? find_any(protocol_name) : nullptr;
-    if (p == nullptr) {
-        ++(r.ok() ? status_.unknown_protocol : status_.undecodable);
-        log_drop(p, r.ok() ? detail::host_drop::unknown_protocol : detail::host_drop::undecodable,
-                 from);
-    } else if (p->log_ != nullptr && (p->log_->waiting_bytes() > max_waiting_records ||
-                                      p->held() > max_waiting_answers)) {
-        ++status_.overloaded;
-        log_drop(p, detail::host_drop::overloaded, from);
-        return false;
-    } else {
-        p->receive(from, via, r);
-    }
-    return true;
-}
-
-COTERIE_DETAIL_DECL void host::meet(const std::string& peer) {
-    if (is_halted_) return;
-    if (has_log()) observer_->met(peer);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->met(peer);
-    run_guarded([&] { peer_handler_(peer); });
-}
-
-COTERIE_DETAIL_DECL void host::change_stream(const std::string& peer, stream_state state) {
-    if (has_log()) observer_->stream_changed(peer, state);
-    for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->stream_changed(peer, state);
-}
-
-COTERIE_DETAIL_DECL std::uint8_t detail::any_hosted::version_of_peer(const std::string& peer,
-                                                                     std::uint8_t oldest) const {
-    const auto known = versions_.find(peer);
-    return known == versions_.end() ? oldest : static_cast<std::uint8_t>(known->second);
-}
-
-COTERIE_DETAIL_DECL void detail::any_hosted::set_version_of_peer(const std::string& peer,
-                                                                 std::uint8_t version,
-                                                                 std::uint8_t oldest) {
-    if (version <= oldest) {
-        versions_.erase(peer);
-    } else {
-        if (versions_.size() >= most_versions) versions_.clear();
-        versions_[peer] = version;
-    }
-}
-
-#endif
-
-}
-
-// <coterie/core/impl/hosted_output.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-namespace detail {
-
-template <class List, class T, class Use>
-void pass_or_hold(List& all, persist_token durable, std::vector<T>& held, Use use) {
-    for (T& x : all) {
-        if (x.after <= durable) {
-            use(x);
-        } else {
-            held.push_back(std::move(x));
-        }
-    }
-}
-
-template <class T, class Use>
-void release(std::vector<T>& held, persist_token durable, Use use) {
-    std::size_t kept = 0;
-    for (std::size_t i = 0; i < held.size(); ++i) {
-        if (held[i].after <= durable) {
-            use(held[i]);
-        } else if (kept++ != i) {
-            held[kept - 1] = std::move(held[i]);
-        }
-    }
-    while (held.size() > kept) held.pop_back();
-}
-
-}
-
-template <hostable_protocol P>
-void hosted<P>::carry_out() {
-    guard([this] {
-        persist();
-
-        if constexpr (member_protocol<P>) {
-            if (auto names = protocol_.take_changed_members())
-                host_->take_members(name_, *std::move(names));
-        }
-        host_->schedule(*this);
-        if (carrying_out_ > 0) return;
-        send_and_tell();
-        host_->arm();
-    });
-
-    if (is_torn_) out_.clear();
-}
-
-template <hostable_protocol P>
-void hosted<P>::send_and_tell() {
-    const detail::counted_scope carrying(carrying_out_);
-    while (!out_.messages.empty() || !out_.events.empty()) {
-        done_.clear();
-        std::swap(out_, done_);
-        if constexpr (requires { done_.addresses; }) {
-            for (const peer_address& a : done_.addresses) host_->learn(a.peer, a.address);
-        }
-        if (host_->has_log())
-            for (const auto& e : done_.events) detail::observe(*host_->observer_, *this, e.event);
-        detail::pass_or_hold(done_.messages, durable_, held_messages_,
-                             [this](const auto& m) { send(m); });
-        detail::pass_or_hold(done_.events, durable_, held_events_,
-                             [this](const auto& e) { tell(e.event); });
-    }
-}
-
-template <hostable_protocol P>
-void hosted<P>::persisted(persist_token token) {
-    durable_ = token;
-    guard([&] {
-        const detail::counted_scope carrying(carrying_out_);
-        detail::release(held_messages_, token, [this](const auto& m) { send(m); });
-        detail::release(held_events_, token, [this](const auto& e) { tell(e.event); });
-    });
-    if constexpr (is_persistent) step([&] { protocol_.persisted(token, now(), out_); });
-}
-
-template <hostable_protocol P>
-void hosted<P>::tell(const event& e) {
-    for (auto& listener : listeners_) host_->run_guarded([&] { listener.second(e); });
-    if constexpr (requires { this->responses_in(e); }) {
-        const auto responses = this->responses_in(e);
-        if (responses.has_value() && calls_.respond(*responses, &e)) return;
-    }
-    host_->run_guarded([&] { handler_(e); });
-}
-
-}
-
-// <coterie/core/impl/hosted_records.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-namespace detail {
-
-template <class Error>
-std::string refusal_of(std::string what, const Error& error) {
-    error.append_to(what);
-    return what;
-}
-
-}
-
-template <hostable_protocol P>
-std::optional<host_error> hosted<P>::recover() {
-    if (log_ == nullptr) return std::nullopt;
-    const auto restore = [this](persist_token covered, reader& r) -> std::optional<std::string> {
-        const auto found = decode_version<typename P::snapshot>(r);
-        if (!found.has_value()) return detail::refusal_of("snapshot: ", found.error());
-        if (!r.finish()) return detail::refusal_of("snapshot: ", r.error());
-        if constexpr (requires { protocol_.try_restore(covered, *found); }) {
-            const auto restored = protocol_.try_restore(covered, *found);
-            if (restored.has_value()) return std::nullopt;
-            return detail::refusal_of("state in the snapshot: ", restored.error());
-        } else {
-            return detail::failure_of(
-                "restore", [&]() -> decltype(auto) { return protocol_.restore(covered, *found); });
-        }
-    };
-    const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
-        const auto found = decode_version<typename P::record>(r);
-        if (!found.has_value()) return detail::refusal_of("", found.error());
-        if (!r.finish()) return detail::refusal_of("", r.error());
-        return detail::failure_of(
-            "replay", [&]() -> decltype(auto) { return protocol_.replay(number, *found); });
-    };
-    if (auto bad = read_log(restore, replay)) return bad;
-    if constexpr (requires { protocol_.storage_problem(); }) {
-        if (std::string why = protocol_.storage_problem(); !why.empty())
-            return host_error{host_errc::storage, std::move(why)};
-    }
-
-    return repair_log();
-}
-
-namespace detail {
-
-struct snapshot_encoding {
-    std::vector<std::byte> head;
-    std::vector<std::byte> bytes;
-};
-
-template <class T>
-concept has_trailing_bytes =
-    std::same_as<decltype(codec<T>::trailing_bytes), std::vector<std::byte> T::* const>;
-
-template <class Snapshot>
-snapshot_encoding encode_snapshot(Snapshot& snapshot) {
-    snapshot_encoding encoded;
-    if constexpr (has_trailing_bytes<Snapshot>) {
-        std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
-        if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
-    }
-    const bool is_moved = !encoded.bytes.empty();
-    writer w(is_moved ? encoded.head : encoded.bytes);
-    encode_newest(w, snapshot);
-    if (is_moved) {
-        encoded.head.pop_back();
-        w.varint(encoded.bytes.size());
-    }
-    return encoded;
-}
-
-}
-
-template <hostable_protocol P>
-void hosted<P>::persist() {
-    if constexpr (is_persistent) {
-        if (out_.records.empty() && !out_.snapshot.has_value()) return;
-        for (const auto& request : out_.records) {
-            record_.clear();
-            writer w(record_);
-            encode_newest(w, request.record);
-            log_->add(request.token, record_);
-        }
-        out_.records.clear();
-        if (out_.snapshot.has_value()) {
-            auto [head, bytes] = detail::encode_snapshot(out_.snapshot->snapshot);
-            if (host_->has_log())
-                host_->observer_->took_snapshot(*this, head.size() + bytes.size());
-            log_->add_snapshot(out_.snapshot->covers, std::move(head), std::move(bytes));
-            out_.snapshot.reset();
-        }
-        host_->store(*this);
-    }
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::read_log(loader restore,
-                                                                           loader replay) {
-    any_record_log& log = log_->log();
-    if (log.covered() > 0) {
-        const auto bytes = log.read_snapshot();
-        if (!bytes.has_value()) return storage_error(bytes.error());
-        reader r(*bytes, own_limits);
-        if (const auto why = restore(log.covered(), r))
-            return host_error{host_errc::bad_record, *why};
-    }
-    std::string bad;
-    const auto read = log.replay([&](std::uint64_t number, std::span<const std::byte> record) {
-        reader r(record, own_limits);
-        if (const auto why = replay(number, r))
-            bad = "record " + std::to_string(number) + ": " + *why;
-        return bad.empty();
-    });
-    if (!bad.empty()) return host_error{host_errc::bad_record, std::move(bad)};
-    if (!read.has_value()) return storage_error(read.error());
-    return std::nullopt;
-}
-
-COTERIE_DETAIL_DECL std::optional<host_error> detail::any_hosted::repair_log() {
-    any_record_log& log = log_->log();
-    if (const auto repaired = log.repair(); !repaired.has_value())
-        return storage_error(repaired.error());
-    durable_ = log.next() - 1;
-    return std::nullopt;
-}
-
-COTERIE_DETAIL_DECL void host::store(detail::any_hosted& p) {
-    if (is_halted_ || !p.log_->can_begin()) return;
-    p.log_->begin();
-    write(p);
-}
-
-COTERIE_DETAIL_DECL void host::write(detail::any_hosted& p) {
-    write_group(*p.log_, [this, &p](const auto& result) {
-        if (!is_halted_) finish_store(p, result);
-    });
-}
-
-COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
-                                            const expected<void, record_log_error>& result) {
-    if (has_log() && (p.problem_.has_value() || !result.has_value()))
-        observer_->wrote(p, result.has_value() ? nullptr : &result.error());
-    p.problem_ = result.has_value() ? std::nullopt : std::optional(result.error());
-    if (!result.has_value() && can_repeat(result.error().code)) {
-        return after(disk_full_retry, [this, &p] { write(p); });
-    }
-    if (!result.has_value()) {
-        halt_on_failure("records cannot be written, and this node has stopped: " +
-                        to_string(result.error()));
-        return on_storage_failure(result.error());
-    }
-    ++status_.groups;
-    const persist_token durable = p.log_->finish();
-    store(p);
-    p.persisted(durable);
-}
-
-#endif
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_COORDINATION)
 
 // <coterie/coordination/replicated_server.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::coordination {
@@ -72629,1425 +80783,6 @@ private:
 
 #if defined(COTERIE_WITH_SIM)
 
-// <coterie/sim/duration_text.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-inline constexpr std::chrono::nanoseconds max_text_duration = std::chrono::hours(100);
-
-[[nodiscard]] constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
-    std::string_view text) noexcept;
-
-template <class Out>
-constexpr void append_duration(Out& out, std::chrono::nanoseconds d);
-
-namespace detail {
-
-struct duration_unit {
-    std::string_view name;
-    std::int64_t nanoseconds;
-};
-
-inline constexpr duration_unit duration_units[] = {
-    {"h", 3'600'000'000'000}, {"min", 60'000'000'000}, {"s", 1'000'000'000},
-    {"ms", 1'000'000},        {"us", 1'000},           {"ns", 1}};
-
-[[nodiscard]] constexpr std::size_t count_digits(std::string_view text) noexcept {
-    std::size_t n = 0;
-    while (n < text.size() && text[n] >= '0' && text[n] <= '9') ++n;
-    return n;
-}
-
-[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_number(
-    std::string_view text, std::size_t digits, std::uint64_t most) noexcept {
-    if (digits == 0)
-        return unexpected(parse_error{
-            text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character, 0});
-    if (digits > 1 && text[0] == '0') return unexpected(parse_error{parse_errc::not_canonical, 0});
-    std::uint64_t number = 0;
-    for (std::size_t i = 0; i < digits; ++i) {
-        const auto digit = static_cast<std::uint64_t>(text[i] - '0');
-        if (number > most / 10 || number * 10 > most - digit)
-            return unexpected(parse_error{parse_errc::out_of_range, i});
-        number = number * 10 + digit;
-    }
-    return number;
-}
-
-[[nodiscard]] constexpr std::size_t count_decimal(std::string_view text) noexcept {
-    const std::size_t digits = count_digits(text);
-    if (digits == 0 || !text.substr(digits).starts_with('.')) return digits;
-    const std::size_t decimals = count_digits(text.substr(digits + 1));
-    return decimals == 0 ? digits : digits + 1 + decimals;
-}
-
-[[nodiscard]] constexpr expected<std::uint64_t, parse_error> read_decimal(
-    std::string_view text, std::uint64_t factor, std::uint64_t most) noexcept {
-    const std::size_t digits = count_digits(text);
-    const auto whole = read_number(text, digits, most / factor);
-    if (!whole.has_value()) return whole;
-    if (const std::size_t size = count_decimal(text); size != text.size())
-        return unexpected(parse_error{parse_errc::invalid_character, size});
-
-    std::uint64_t fraction = 0;
-    for (std::size_t i = text.size() - 1; i > digits; --i) {
-        fraction += static_cast<std::uint64_t>(text[i] - '0') * factor;
-        if (fraction % 10 != 0) return unexpected(parse_error{parse_errc::out_of_range, i});
-        fraction /= 10;
-    }
-    if (*whole * factor + fraction > most)
-        return unexpected(parse_error{parse_errc::out_of_range, digits});
-    return *whole * factor + fraction;
-}
-
-}
-
-constexpr expected<std::chrono::nanoseconds, parse_error> parse_duration(
-    std::string_view text) noexcept {
-    const std::size_t sign = text.starts_with('-') ? 1 : 0;
-    const std::string_view magnitude = text.substr(sign);
-    const std::size_t digits = detail::count_decimal(magnitude);
-    for (const detail::duration_unit& unit : detail::duration_units) {
-        if (magnitude.substr(digits) != unit.name) continue;
-        const auto number = detail::read_decimal(
-            magnitude.substr(0, digits), static_cast<std::uint64_t>(unit.nanoseconds),
-            static_cast<std::uint64_t>(max_text_duration.count()));
-        if (!number.has_value())
-            return unexpected(
-                parse_error{digits == 0 ? parse_errc::invalid_character : number.error().code,
-                            number.error().position + sign});
-        const auto count = static_cast<std::int64_t>(*number);
-        return std::chrono::nanoseconds(sign != 0 ? -count : count);
-    }
-    return unexpected(
-        parse_error{text.empty() ? parse_errc::wrong_length : parse_errc::invalid_character,
-                    digits == 0 ? sign : digits + sign});
-}
-
-template <class Out>
-constexpr void append_duration(Out& out, std::chrono::nanoseconds d) {
-    if (d.count() < 0) out.push_back('-');
-    const std::uint64_t magnitude = d.count() < 0 ? 0 - static_cast<std::uint64_t>(d.count())
-                                                  : static_cast<std::uint64_t>(d.count());
-    if (magnitude == 0) return void(out.append("0s"));
-    for (const detail::duration_unit& unit : detail::duration_units) {
-        const auto size = static_cast<std::uint64_t>(unit.nanoseconds);
-        if (magnitude % size != 0) continue;
-        coterie::detail::append_decimal(out, magnitude / size);
-        return void(out.append(unit.name));
-    }
-}
-
-}
-
-// <coterie/sim/latency.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-template <random_bit_generator G>
-[[nodiscard]] std::chrono::nanoseconds draw_exponential(G&& g, std::chrono::nanoseconds mean) {
-    COTERIE_ASSERT(mean.count() >= 0);
-    if (mean == no_limit) return mean;
-    const auto unit = static_cast<std::uint64_t>(mean.count());
-    for (std::int64_t whole = 0;; ++whole) {
-        const std::uint64_t first = coterie::detail::draw64(g);
-        std::uint64_t least = first;
-        bool odd = true;
-        for (std::uint64_t next = coterie::detail::draw64(g); next < least;
-             next = coterie::detail::draw64(g)) {
-            least = next;
-            odd = !odd;
-        }
-        if (!odd) continue;
-        const std::uint64_t part = coterie::detail::multiply(first, unit).high;
-        return coterie::detail::saturating_sum(
-            coterie::detail::saturating_product(mean, whole),
-            std::chrono::nanoseconds(static_cast<std::int64_t>(part)));
-    }
-}
-
-class latency {
-public:
-
-    constexpr latency() = default;
-
-    [[nodiscard]] static constexpr latency constant(std::chrono::nanoseconds d) {
-        return uniform(d, d);
-    }
-
-    [[nodiscard]] static constexpr latency uniform(std::chrono::nanoseconds low,
-                                                   std::chrono::nanoseconds high) {
-        COTERIE_ASSERT(low.count() >= 0 && low <= high);
-        latency l;
-        l.least_ = low;
-        l.spread_ = high - low;
-        return l;
-    }
-
-    [[nodiscard]] static constexpr latency exponential(std::chrono::nanoseconds least,
-                                                       std::chrono::nanoseconds mean_beyond) {
-        latency l = constant(least);
-        COTERIE_ASSERT(mean_beyond.count() >= 0);
-        l.mean_beyond_ = mean_beyond;
-        return l;
-    }
-
-    [[nodiscard]] constexpr latency with_tail(double chance, std::chrono::nanoseconds mean) const {
-        COTERIE_ASSERT(chance >= 0 && chance <= 1 && mean.count() >= 0);
-        latency l = *this;
-        l.tail_chance_ = chance;
-        l.tail_mean_ = mean;
-        return l;
-    }
-
-    [[nodiscard]] constexpr std::chrono::nanoseconds least() const noexcept { return least_; }
-
-    template <random_bit_generator G>
-    [[nodiscard]] std::chrono::nanoseconds draw(G&& g) const {
-        std::chrono::nanoseconds d = least_;
-        if (spread_.count() > 0)
-            d += std::chrono::nanoseconds(
-                uniform_between(g, std::int64_t{0}, static_cast<std::int64_t>(spread_.count())));
-        if (mean_beyond_.count() > 0)
-            d = coterie::detail::saturating_sum(d, draw_exponential(g, mean_beyond_));
-        if (tail_chance_ > 0 && bernoulli(g, tail_chance_))
-            d = coterie::detail::saturating_sum(d, draw_exponential(g, tail_mean_));
-        return d;
-    }
-
-    friend constexpr bool operator==(const latency&, const latency&) = default;
-
-private:
-    std::chrono::nanoseconds least_{0};
-    std::chrono::nanoseconds spread_{0};
-    std::chrono::nanoseconds mean_beyond_{0};
-    double tail_chance_ = 0;
-    std::chrono::nanoseconds tail_mean_{0};
-};
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
-
-// <coterie/trace/node_id.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-using node_id = std::uint32_t;
-
-inline constexpr node_id no_node = ~node_id{0};
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM)
-
-// <coterie/sim/links.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-using trace::node_id;
-
-struct link_profile {
-    latency delay =
-        latency::uniform(std::chrono::microseconds(200), std::chrono::microseconds(800));
-
-    double loss = 0;
-
-    double duplication = 0;
-
-    double corruption = 0;
-
-    std::uint64_t bytes_per_second = 0;
-
-    bool in_order = false;
-
-    friend constexpr bool operator==(const link_profile&, const link_profile&) = default;
-};
-
-class links {
-public:
-
-    enum class state : std::uint8_t {
-        open,
-        held,
-        cut
-    };
-
-    void set_profile(const link_profile& profile);
-
-    void set_profile(trace::node_id from, trace::node_id to, const link_profile& profile);
-
-    [[nodiscard]] const link_profile& profile(trace::node_id from,
-                                              trace::node_id to) const noexcept {
-        return profiles_[find(from, to).profile];
-    }
-
-    [[nodiscard]] state state_of(trace::node_id from, trace::node_id to) const noexcept {
-        return find(from, to).is;
-    }
-
-    void set_state(trace::node_id from, trace::node_id to, state s) { at(from, to).is = s; }
-
-    std::vector<std::uint32_t> partition(std::span<const std::vector<trace::node_id>> groups);
-    std::vector<std::uint32_t> partition(
-        std::initializer_list<std::vector<trace::node_id>> groups) {
-        return partition(std::span(groups.begin(), groups.size()));
-    }
-
-    void heal() noexcept {
-        for (link& l : table_) l.is = state::open;
-    }
-
-    void set_node_count(trace::node_id count);
-
-private:
-    struct link {
-        std::uint32_t profile = 0;
-        state is = state::open;
-    };
-
-    [[nodiscard]] link find(trace::node_id from, trace::node_id to) const noexcept {
-        return table_.empty() ? link{} : table_[std::size_t{from} * nodes_ + to];
-    }
-
-    link& at(trace::node_id from, trace::node_id to) {
-        COTERIE_ASSERT(from < nodes_ && to < nodes_);
-        if (table_.empty()) table_.resize(std::size_t{nodes_} * nodes_);
-        return table_[std::size_t{from} * nodes_ + to];
-    }
-
-    trace::node_id nodes_ = 0;
-
-    std::vector<link_profile> profiles_{link_profile{}};
-
-    std::vector<link> table_;
-};
-
-namespace detail {
-
-template <class T>
-void widen(std::vector<T>& table, trace::node_id nodes, trace::node_id wanted) {
-    std::vector<T> wider(std::size_t{wanted} * wanted);
-    for (trace::node_id from = 0; from < nodes; ++from)
-        for (trace::node_id to = 0; to < nodes; ++to)
-            wider[std::size_t{from} * wanted + to] = table[std::size_t{from} * nodes + to];
-    table = std::move(wider);
-}
-
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL std::vector<std::uint32_t> links::partition(
-    std::span<const std::vector<trace::node_id>> groups) {
-    std::vector<std::uint32_t> group_of(nodes_, static_cast<std::uint32_t>(groups.size()));
-    for (std::uint32_t g = 0; g < groups.size(); ++g)
-        for (const trace::node_id node : groups[g]) {
-            COTERIE_ASSERT(node < nodes_);
-            group_of[node] = g;
-        }
-    for (trace::node_id from = 0; from < nodes_; ++from)
-        for (trace::node_id to = 0; to < nodes_; ++to)
-            at(from, to).is = group_of[from] == group_of[to] ? state::open : state::cut;
-    return group_of;
-}
-
-COTERIE_DETAIL_DECL void links::set_node_count(trace::node_id count) {
-    COTERIE_ASSERT(count >= nodes_);
-    if (!table_.empty()) detail::widen(table_, nodes_, count);
-    nodes_ = count;
-}
-
-COTERIE_DETAIL_DECL void links::set_profile(const link_profile& profile) {
-    profiles_.assign(1, profile);
-    for (link& l : table_) l.profile = 0;
-}
-
-COTERIE_DETAIL_DECL void links::set_profile(trace::node_id from, trace::node_id to,
-                                            const link_profile& profile) {
-    link& l = at(from, to);
-    if (l.profile != 0) return void(profiles_[l.profile] = profile);
-    l.profile = static_cast<std::uint32_t>(profiles_.size());
-    profiles_.push_back(profile);
-}
-
-#endif
-
-}
-
-// <coterie/sim/link_change.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct probability {
-    std::uint32_t per_million = 0;
-
-    [[nodiscard]] constexpr double value() const noexcept { return per_million / 1e6; }
-
-    friend constexpr auto operator<=>(const probability&, const probability&) = default;
-};
-
-[[nodiscard]] constexpr probability percent(std::uint32_t p) noexcept { return {p * 10'000}; }
-
-struct delay_range {
-    std::chrono::nanoseconds low{};
-    std::chrono::nanoseconds high{};
-
-    friend constexpr bool operator==(const delay_range&, const delay_range&) = default;
-};
-
-struct link_change {
-    std::optional<probability> loss = std::nullopt;
-    std::optional<delay_range> delay = std::nullopt;
-    std::optional<probability> duplicate = std::nullopt;
-    std::optional<probability> corrupt = std::nullopt;
-    std::optional<std::uint64_t> bytes_per_second = std::nullopt;
-
-    [[nodiscard]] constexpr link_profile applied_to(link_profile p) const {
-        if (loss) p.loss = loss->value();
-        if (delay) p.delay = latency::uniform(delay->low, delay->high);
-        if (duplicate) p.duplication = duplicate->value();
-        if (corrupt) p.corruption = corrupt->value();
-        if (bytes_per_second) p.bytes_per_second = *bytes_per_second;
-        return p;
-    }
-
-    friend constexpr bool operator==(const link_change&, const link_change&) = default;
-};
-
-}
-
-// <coterie/sim/node_clock.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct drift {
-    std::int64_t parts_per_billion = 0;
-
-    friend constexpr auto operator<=>(const drift&, const drift&) = default;
-};
-
-[[nodiscard]] constexpr drift ppm(std::int64_t parts) noexcept { return {parts * 1000}; }
-
-struct ntp_discipline {
-
-    std::chrono::nanoseconds interval = std::chrono::seconds(64);
-
-    std::chrono::nanoseconds precision = std::chrono::milliseconds(5);
-
-    std::chrono::nanoseconds step_above = std::chrono::milliseconds(128);
-
-    drift max_slew = ppm(500);
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        COTERIE_DETAIL_REFUSE_OVERFLOW(interval);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(precision);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(step_above);
-        if (interval < std::chrono::milliseconds(1)) return "interval: expected 1 ms or more";
-        if (precision.count() < 0) return "precision: expected 0 or more";
-        if (max_slew.parts_per_billion < 0) return "max_slew: expected 0 or more";
-        return nullptr;
-    }
-};
-
-namespace detail {
-
-[[nodiscard]] constexpr std::chrono::nanoseconds clamped_sum(std::chrono::nanoseconds a,
-                                                             std::chrono::nanoseconds b) noexcept {
-    constexpr std::chrono::nanoseconds most = std::chrono::nanoseconds::max();
-    if (b.count() >= 0) return a > most - b ? most : std::max(a + b, -most);
-    return a < -most - b ? -most : a + b;
-}
-
-}
-
-class node_clock {
-public:
-
-    constexpr node_clock(wall_time wall, steady_time steady) noexcept
-        : steady_(steady), wall_offset_(wall.time_since_epoch() - steady.time_since_epoch()) {}
-
-    [[nodiscard]] constexpr steady_time steady(steady_time now) const noexcept {
-        return steady_ + elapsed(now - since_);
-    }
-
-    [[nodiscard]] constexpr wall_time wall(steady_time now) const noexcept {
-        return wall_time(detail::clamped_sum(steady(now).time_since_epoch(), wall_offset_));
-    }
-
-    [[nodiscard]] constexpr steady_time true_time(steady_time local) const noexcept {
-        if (local <= steady_) return since_;
-        if (frozen_) return steady_time::max();
-        const std::int64_t wanted = (local - steady_).count();
-        const std::int64_t rate = billion + rate_.parts_per_billion;
-        if (wanted / rate > (steady_time::max() - since_).count() / billion - 1)
-            return steady_time::max();
-        std::int64_t d = wanted / rate * billion + wanted % rate * billion / rate;
-        while (elapsed(std::chrono::nanoseconds(d)).count() < wanted) ++d;
-        while (d > 0 && elapsed(std::chrono::nanoseconds(d - 1)).count() >= wanted) --d;
-        return since_ + std::chrono::nanoseconds(d);
-    }
-
-    constexpr void set_drift(steady_time now, drift error) {
-        hardware_ = error;
-        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
-    }
-
-    constexpr void freeze(steady_time now) {
-        rebase(now);
-        frozen_ = true;
-    }
-
-    constexpr void unfreeze(steady_time now) {
-        rebase(now);
-        frozen_ = false;
-    }
-
-    constexpr void step(std::chrono::nanoseconds by) noexcept {
-        wall_offset_ = detail::clamped_sum(wall_offset_, by);
-    }
-
-    constexpr void set_wall(steady_time now, wall_time to) noexcept {
-        wall_offset_ = detail::clamped_sum(to.time_since_epoch(), -steady(now).time_since_epoch());
-    }
-
-    constexpr void correct(steady_time now, std::chrono::nanoseconds error,
-                           const ntp_discipline& how) {
-        if (error > how.step_above || -error > how.step_above) {
-            step(-error);
-            slew_ = {};
-        } else {
-
-            constexpr std::int64_t most = std::chrono::nanoseconds::max().count() / 1000;
-            const std::int64_t wanted = std::clamp<std::int64_t>(-error.count(), -most, most) *
-                                        1000 / (how.interval.count() / 1'000'000);
-            slew_ = {std::clamp(wanted, -how.max_slew.parts_per_billion,
-                                how.max_slew.parts_per_billion)};
-        }
-        set_rate(now, {hardware_.parts_per_billion + slew_.parts_per_billion});
-    }
-
-    [[nodiscard]] constexpr bool frozen() const noexcept { return frozen_; }
-
-private:
-    static constexpr std::int64_t billion = 1'000'000'000;
-
-    constexpr void rebase(steady_time now) {
-        steady_ = steady(now);
-        since_ = now;
-    }
-
-    constexpr void set_rate(steady_time now, drift rate) {
-        COTERIE_ASSERT(rate.parts_per_billion > -billion / 2 &&
-                       rate.parts_per_billion < billion / 2);
-        rebase(now);
-        rate_ = rate;
-    }
-
-    [[nodiscard]] constexpr std::chrono::nanoseconds elapsed(
-        std::chrono::nanoseconds d) const noexcept {
-        if (frozen_) return std::chrono::nanoseconds(0);
-        const std::int64_t seconds = d.count() / billion;
-        const std::int64_t rest = d.count() % billion;
-        const std::int64_t error =
-            seconds * rate_.parts_per_billion + rest * rate_.parts_per_billion / billion;
-        return d + std::chrono::nanoseconds(error);
-    }
-
-    steady_time since_;
-    steady_time steady_;
-    std::chrono::nanoseconds wall_offset_;
-    drift hardware_;
-    drift slew_;
-    drift rate_;
-    bool frozen_ = false;
-};
-
-}
-
-// <coterie/sim/detail/fault_operand_text.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-[[nodiscard]] constexpr bool strip_end(std::string_view& text, std::string_view end) noexcept {
-    if (!text.ends_with(end)) return false;
-    text.remove_suffix(end.size());
-    return true;
-}
-
-struct scaled_unit {
-    std::string_view name;
-    std::uint64_t factor;
-};
-
-inline constexpr scaled_unit rate_units[] = {
-    {"GB/s", 1'000'000'000}, {"MB/s", 1'000'000}, {"kB/s", 1'000}, {"B/s", 1}};
-inline constexpr scaled_unit drift_units[] = {{"ppm", 1'000}, {"ppb", 1}};
-
-inline constexpr scaled_unit calendar_units[] = {{"y", 31'536'000'000'000'000},
-                                                 {"d", 86'400'000'000'000}};
-
-inline constexpr std::chrono::nanoseconds max_clock_offset = std::chrono::hours(100 * 365 * 24);
-inline constexpr std::uint64_t max_rate = 1'000'000'000'000;
-inline constexpr std::uint64_t max_drift = 400'000'000;
-
-[[nodiscard]] constexpr std::optional<std::uint64_t> read_scaled(std::string_view text,
-                                                                 std::span<const scaled_unit> units,
-                                                                 std::uint64_t most) noexcept {
-    for (const scaled_unit& unit : units) {
-        if (!strip_end(text, unit.name)) continue;
-        const auto number = read_decimal(text, unit.factor, most);
-        return number.has_value() ? std::optional(*number) : std::nullopt;
-    }
-    return {};
-}
-
-template <class Out>
-constexpr void append_scaled(Out& out, std::uint64_t number, std::span<const scaled_unit> units) {
-    for (const scaled_unit& unit : units) {
-        if (number % unit.factor != 0) continue;
-        coterie::detail::append_decimal(out, number / unit.factor);
-        return void(out.append(unit.name));
-    }
-}
-
-[[nodiscard]] constexpr std::optional<probability> read_probability(
-    std::string_view text) noexcept {
-    if (!strip_end(text, "%")) return {};
-    const auto millionths = read_decimal(text, 10'000, 1'000'000);
-    if (!millionths.has_value()) return {};
-    return probability{static_cast<std::uint32_t>(*millionths)};
-}
-
-template <class Out>
-constexpr void append_probability(Out& out, probability p) {
-    coterie::detail::append_decimal(out, p.per_million / 10'000);
-    std::uint32_t rest = p.per_million % 10'000;
-    if (rest != 0) out.push_back('.');
-    for (std::uint32_t unit = 1'000; rest != 0; unit /= 10) {
-        out.push_back(static_cast<char>('0' + rest / unit));
-        rest %= unit;
-    }
-    out.push_back('%');
-}
-
-[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_positive(
-    std::string_view text) noexcept {
-    const auto d = parse_duration(text);
-    return d.has_value() && d->count() > 0 ? std::optional(*d) : std::nullopt;
-}
-
-[[nodiscard]] constexpr std::optional<std::chrono::nanoseconds> read_offset(
-    std::string_view text) noexcept {
-    const bool is_behind = text.starts_with('-');
-    text.remove_prefix(is_behind ? 1 : 0);
-    constexpr auto most = static_cast<std::uint64_t>(max_clock_offset.count());
-    std::optional<std::uint64_t> size = read_scaled(text, calendar_units, most);
-    const std::size_t digits = count_decimal(text);
-    for (const duration_unit& unit : duration_units) {
-        if (text.substr(digits) != unit.name) continue;
-        const auto number = read_decimal(text.substr(0, digits),
-                                         static_cast<std::uint64_t>(unit.nanoseconds), most);
-        if (number.has_value()) size = *number;
-    }
-    if (!size) return {};
-    const std::chrono::nanoseconds ahead(static_cast<std::int64_t>(*size));
-    return is_behind ? -ahead : ahead;
-}
-
-template <class Out>
-constexpr void append_offset(Out& out, std::chrono::nanoseconds d) {
-
-    const bool is_long = d > max_text_duration || d < -max_text_duration;
-    if (!is_long || (d % std::chrono::hours(24)).count() != 0) return append_duration(out, d);
-    if (d.count() < 0) out.push_back('-');
-    append_scaled(out, static_cast<std::uint64_t>(d.count() < 0 ? -d.count() : d.count()),
-                  calendar_units);
-}
-
-[[nodiscard]] constexpr std::optional<delay_range> read_range(std::string_view text) noexcept {
-    const std::size_t dots = text.find("..");
-    const auto low = parse_duration(text.substr(0, dots));
-    if (!low.has_value() || low->count() < 0) return {};
-    if (dots == std::string_view::npos) return delay_range{*low, *low};
-    const auto high = parse_duration(text.substr(dots + 2));
-    if (!high.has_value() || *high < *low) return {};
-    return delay_range{*low, *high};
-}
-
-template <class Out>
-constexpr void append_range(Out& out, delay_range r) {
-    append_duration(out, r.low);
-    if (r.low == r.high) return;
-    out.append("..");
-    append_duration(out, r.high);
-}
-
-[[nodiscard]] constexpr std::optional<drift> read_drift(std::string_view text) noexcept {
-    const bool slow = text.starts_with('-');
-    text.remove_prefix(slow ? 1 : 0);
-    const auto magnitude = read_scaled(text, drift_units, max_drift);
-    if (!magnitude) return {};
-    const auto error = static_cast<std::int64_t>(*magnitude);
-    return drift{slow ? -error : error};
-}
-
-template <class Out>
-constexpr void append_drift(Out& out, drift d) {
-    if (d.parts_per_billion < 0) out.push_back('-');
-    const auto magnitude = static_cast<std::uint64_t>(d.parts_per_billion);
-    append_scaled(out, d.parts_per_billion < 0 ? 0 - magnitude : magnitude, drift_units);
-}
-
-template <class Out>
-constexpr void append_change(Out& out, const link_change& change) {
-    const auto add = [&](std::string_view key, const auto& value, auto append) {
-        if (!value) return;
-        out.push_back(' ');
-        out.append(key);
-        out.push_back(' ');
-        append(*value);
-    };
-    const auto share = [&](probability p) { append_probability(out, p); };
-    add("loss", change.loss, share);
-    add("delay", change.delay, [&](delay_range r) { append_range(out, r); });
-    add("duplicate", change.duplicate, share);
-    add("corrupt", change.corrupt, share);
-    add("bandwidth", change.bytes_per_second,
-        [&](std::uint64_t rate) { append_scaled(out, rate, rate_units); });
-}
-
-template <class Out>
-constexpr void append_groups(Out& out, const std::vector<std::vector<std::string>>& groups) {
-    for (const auto& group : groups) {
-        if (&group != groups.data()) out.append(" |");
-        for (const std::string& name : group) {
-            out.push_back(' ');
-            out.append(name);
-        }
-    }
-}
-
-}
-
-// <coterie/sim/event_queue.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-template <class Event>
-class event_queue {
-public:
-
-    struct entry {
-        steady_time at;
-        Event what;
-    };
-
-    [[nodiscard]] bool empty() const noexcept { return heap_.empty(); }
-    [[nodiscard]] std::size_t size() const noexcept { return heap_.size(); }
-
-    [[nodiscard]] steady_time next_time() const {
-        COTERIE_ASSERT(!empty());
-        return heap_.front().at;
-    }
-
-    [[nodiscard]] const Event& next() const {
-        COTERIE_ASSERT(!empty());
-        return heap_.front().what;
-    }
-
-    void push(steady_time at, Event what) {
-        heap_.push_back({at, next_sequence_++, std::move(what)});
-        sift_up(heap_.size() - 1);
-    }
-
-    entry pop() {
-        COTERIE_ASSERT(!empty());
-        entry next{heap_.front().at, std::move(heap_.front().what)};
-        if (heap_.size() > 1) {
-            heap_.front() = std::move(heap_.back());
-            heap_.pop_back();
-            sift_down(0);
-        } else {
-            heap_.pop_back();
-        }
-        return next;
-    }
-
-    template <std::predicate<const Event&> P>
-    void erase_if(P is_unwanted) {
-        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
-        for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
-            if (i < heap_.size()) sift_down(i);
-    }
-
-    void clear() noexcept { heap_.clear(); }
-
-private:
-    struct item {
-        steady_time at;
-        std::uint64_t sequence;
-        Event what;
-
-        [[nodiscard]] bool before(const item& other) const noexcept {
-            return at != other.at ? at < other.at : sequence < other.sequence;
-        }
-    };
-
-    static constexpr std::size_t fan_out = 4;
-
-    void sift_up(std::size_t i) {
-        item moving = std::move(heap_[i]);
-        while (i > 0) {
-            const std::size_t parent = (i - 1) / fan_out;
-            if (!moving.before(heap_[parent])) break;
-            heap_[i] = std::move(heap_[parent]);
-            i = parent;
-        }
-        heap_[i] = std::move(moving);
-    }
-
-    void sift_down(std::size_t i) {
-        item moving = std::move(heap_[i]);
-        const std::size_t size = heap_.size();
-        for (std::size_t first = i * fan_out + 1; first < size; first = i * fan_out + 1) {
-            const std::size_t end = first + fan_out < size ? first + fan_out : size;
-            std::size_t least = first;
-            for (std::size_t child = first + 1; child < end; ++child)
-                if (heap_[child].before(heap_[least])) least = child;
-            if (!heap_[least].before(moving)) break;
-            heap_[i] = std::move(heap_[least]);
-            i = least;
-        }
-        heap_[i] = std::move(moving);
-    }
-
-    std::vector<item> heap_;
-    std::uint64_t next_sequence_ = 0;
-};
-
-}
-#include <iterator>
-
-// <coterie/sim/fault_kind.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-enum class fault_kind : std::uint8_t {
-    partition,
-    heal,
-    cut,
-    hold,
-    release,
-    link,
-    link_well,
-    links,
-    links_well,
-    crash,
-    restart,
-    pause,
-    suspend,
-    resume,
-    step,
-    drift,
-    freeze,
-    thaw,
-    disk_full,
-    disk_slow,
-    disk_failing,
-    disk_corrupt,
-    disk_misdirect,
-    disk_wipe,
-    disk_well,
-    calm,
-    clock_offset,
-    clock_reset,
-};
-
-namespace detail {
-
-enum class operand : std::uint8_t {
-    none,
-    word,
-    node,
-    peer,
-    groups,
-    lasting,
-    step,
-    drift,
-    range,
-    share,
-    file,
-    changes,
-    offset,
-};
-
-struct syntax_part {
-    operand what = operand::none;
-    std::string_view word;
-
-    constexpr syntax_part() = default;
-
-    constexpr syntax_part(operand o) noexcept : what(o) {}
-    constexpr syntax_part(const char* text) noexcept : what(operand::word), word(text) {}
-
-};
-
-struct fault_syntax {
-    fault_kind kind;
-    std::string_view keyword;
-    syntax_part parts[4] = {};
-
-    [[nodiscard]] constexpr std::span<const syntax_part> operands() const noexcept {
-        std::size_t n = 0;
-        while (n < std::size(parts) && parts[n].what != operand::none) ++n;
-        return {parts, n};
-    }
-};
-
-inline constexpr fault_syntax fault_table[] = {
-    {fault_kind::partition, "partition", {operand::groups}},
-    {fault_kind::heal, "heal"},
-    {fault_kind::cut, "cut", {operand::node, "->", operand::peer}},
-    {fault_kind::hold, "hold", {operand::node, "->", operand::peer}},
-    {fault_kind::release, "release", {operand::node, "->", operand::peer}},
-    {fault_kind::link, "link", {operand::node, "->", operand::peer, operand::changes}},
-    {fault_kind::link_well, "link", {operand::node, "->", operand::peer, "well"}},
-    {fault_kind::links, "links", {operand::changes}},
-    {fault_kind::links_well, "links", {"well"}},
-    {fault_kind::crash, "crash", {operand::node}},
-    {fault_kind::restart, "restart", {operand::node}},
-    {fault_kind::pause, "pause", {operand::node, operand::lasting}},
-    {fault_kind::suspend, "suspend", {operand::node, operand::lasting}},
-    {fault_kind::resume, "resume", {operand::node}},
-    {fault_kind::step, "clock", {operand::node, "step", operand::step}},
-    {fault_kind::drift, "clock", {operand::node, "drift", operand::drift}},
-    {fault_kind::freeze, "clock", {operand::node, "freeze", operand::lasting}},
-    {fault_kind::thaw, "clock", {operand::node, "thaw"}},
-    {fault_kind::disk_full, "disk", {operand::node, "full"}},
-    {fault_kind::disk_slow, "disk", {operand::node, "slow", operand::range}},
-    {fault_kind::disk_failing, "disk", {operand::node, "failing", operand::share}},
-    {fault_kind::disk_corrupt, "disk", {operand::node, "corrupt", operand::file}},
-    {fault_kind::disk_misdirect, "disk", {operand::node, "misdirect", operand::file}},
-    {fault_kind::disk_wipe, "disk", {operand::node, "wipe"}},
-    {fault_kind::disk_well, "disk", {operand::node, "well"}},
-    {fault_kind::calm, "calm"},
-    {fault_kind::clock_offset,
-     "clock",
-     {operand::node, "offset", operand::offset, operand::lasting}},
-    {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
-};
-
-[[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
-    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::clock_reset) + 1;
-    for (std::size_t kind = 0; kind < kinds; ++kind)
-        if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
-                return static_cast<std::size_t>(row.kind) == kind;
-            }) != 1)
-            return false;
-    return table.size() == kinds;
-}
-
-static_assert(is_complete(fault_table), "each kind of fault has exactly one row");
-
-[[nodiscard]] constexpr const fault_syntax& syntax_of(fault_kind kind) noexcept {
-    const auto* const row =
-        std::find_if(std::begin(fault_table), std::end(fault_table),
-                     [kind](const fault_syntax& candidate) { return candidate.kind == kind; });
-    COTERIE_ASSERT(row != std::end(fault_table));
-    return *row;
-}
-
-}
-
-}
-
-// <coterie/sim/fault.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct fault {
-
-    std::chrono::nanoseconds at{};
-    fault_kind kind = fault_kind::heal;
-    std::string node{};
-    std::string to{};
-    std::vector<std::vector<std::string>> groups{};
-
-    std::chrono::nanoseconds amount{};
-    sim::drift rate = {};
-    delay_range sync = {};
-    probability failing = {};
-    std::string file{};
-    link_change change = {};
-    std::chrono::nanoseconds offset{};
-
-    template <class Out>
-    constexpr void append_to(Out& out) const;
-
-    template <class Out>
-    constexpr void append_what(Out& out) const;
-
-    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const fault&, const fault&) = default;
-};
-
-struct fault_script {
-    std::vector<fault> faults;
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        for (const fault& f : faults) {
-            f.append_to(out);
-            out.push_back('\n');
-        }
-    }
-
-    friend bool operator==(const fault_script&, const fault_script&) = default;
-};
-
-template <class Use>
-constexpr void for_each_node(const fault& f, Use use) {
-    if (!f.node.empty()) use(std::string_view(f.node));
-    if (!f.to.empty()) use(std::string_view(f.to));
-    for (const auto& group : f.groups)
-        for (const std::string& name : group) use(std::string_view(name));
-}
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<std::size_t> find_unknown_node(
-    const fault_script& script, std::span<const std::string> nodes) {
-    for (std::size_t i = 0; i < script.faults.size(); ++i) {
-        bool known = true;
-        for_each_node(script.faults[i], [&](std::string_view name) {
-            known = known && std::find(nodes.begin(), nodes.end(), name) != nodes.end();
-        });
-        if (!known) return i;
-    }
-    return {};
-}
-
-template <class Out>
-constexpr void fault::append_to(Out& out) const {
-    std::string when = kind == fault_kind::calm ? "from " : "at ";
-    append_duration(when, at);
-    when.resize(std::max<std::size_t>(when.size() + 1, 10), ' ');
-    out.append(when);
-    append_what(out);
-}
-
-template <class Out>
-constexpr void fault::append_what(Out& out) const {
-    const auto after_blank = [&out]() -> Out& {
-        out.push_back(' ');
-        return out;
-    };
-    const detail::fault_syntax& syntax = detail::syntax_of(kind);
-    out.append(syntax.keyword);
-    for (const detail::syntax_part& part : syntax.operands()) {
-        switch (part.what) {
-            case detail::operand::none: break;
-            case detail::operand::word: after_blank().append(part.word); break;
-            case detail::operand::node: after_blank().append(node); break;
-            case detail::operand::peer: after_blank().append(to); break;
-            case detail::operand::groups: detail::append_groups(out, groups); break;
-            case detail::operand::lasting:
-                if (amount.count() != 0) {
-                    out.append(" for ");
-                    append_duration(out, amount);
-                }
-                break;
-            case detail::operand::step: detail::append_offset(after_blank(), amount); break;
-            case detail::operand::offset: detail::append_offset(after_blank(), offset); break;
-            case detail::operand::drift: detail::append_drift(after_blank(), rate); break;
-            case detail::operand::range: detail::append_range(after_blank(), sync); break;
-            case detail::operand::share: detail::append_probability(after_blank(), failing); break;
-            case detail::operand::file: after_blank().append(file); break;
-            case detail::operand::changes: detail::append_change(out, change); break;
-        }
-    }
-}
-
-}
-
-// <coterie/sim/script_error.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-enum class script_errc : std::uint8_t {
-
-    expected_at,
-
-    expected_time,
-
-    expected_fault,
-
-    expected_node,
-
-    unknown_node,
-
-    same_node,
-
-    whole_cluster,
-
-    expected_duration,
-
-    expected_step,
-
-    expected_range,
-
-    expected_drift,
-
-    expected_share,
-
-    expected_rate,
-
-    expected_change,
-
-    expected_file,
-
-    expected_end,
-
-    expected_number,
-
-    too_long,
-};
-
-[[nodiscard]] constexpr const char* describe(script_errc code) noexcept {
-    switch (code) {
-        case script_errc::expected_at: return "expected 'at' or 'from' and a time";
-        case script_errc::expected_time: return "expected a time such as 2s";
-        case script_errc::expected_fault: return "no such fault";
-        case script_errc::expected_node: return "expected the name of a node";
-        case script_errc::unknown_node: return "unknown node";
-        case script_errc::same_node: return "the same node twice";
-        case script_errc::whole_cluster:
-            return "all nodes in one group; expected | between groups, or fewer nodes";
-        case script_errc::expected_duration: return "expected a duration such as 200ms";
-        case script_errc::expected_step: return "expected a duration such as -2s";
-        case script_errc::expected_range: return "expected a range such as 50ms..200ms";
-        case script_errc::expected_drift: return "expected a drift such as 200ppm";
-        case script_errc::expected_share: return "expected a share such as 5%";
-        case script_errc::expected_rate: return "expected a rate such as 10kB/s";
-        case script_errc::expected_change:
-            return "expected loss, delay, duplicate, corrupt or bandwidth, each once";
-        case script_errc::expected_file: return "expected the name of a file";
-        case script_errc::expected_end: return "expected the end of the line";
-        case script_errc::expected_number: return "expected a number";
-        case script_errc::too_long: return "script too long";
-    }
-    return "unknown script error";
-}
-
-struct script_error {
-    script_errc code;
-    std::size_t line;
-    std::size_t column;
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        out.append("line ");
-        coterie::detail::append_decimal(out, line);
-        out.append(", column ");
-        coterie::detail::append_decimal(out, column);
-        out.append(": ");
-        out.append(describe(code));
-    }
-
-    friend constexpr bool operator==(const script_error&, const script_error&) = default;
-};
-
-}
-
-// <coterie/sim/parse_fault_script.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-inline constexpr std::size_t max_script_text = std::size_t{1} << 20;
-inline constexpr std::size_t max_script_faults = 10'000;
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
-    std::string_view text);
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
-    std::string_view text, std::span<const std::string> nodes);
-
-namespace detail {
-
-struct script_word {
-    std::string_view text;
-    std::size_t column;
-};
-
-[[nodiscard]] constexpr std::size_t blank_size(std::string_view text) noexcept {
-    if (text.starts_with(' ') || text.starts_with('\t')) return 1;
-    return text.starts_with("\xC2\xA0") ? 2 : text.starts_with("\xEF\xBB\xBF") ? 3 : 0;
-}
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::vector<script_word> words_of(std::string_view line) {
-    line = line.substr(0, line.find('#'));
-    std::vector<script_word> words;
-    for (std::size_t at = 0; at < line.size();) {
-        std::size_t end = at;
-        while (end < line.size() && blank_size(line.substr(end)) == 0) ++end;
-        if (end != at) words.push_back({line.substr(at, end - at), at + 1});
-        at = end + blank_size(line.substr(end));
-    }
-    return words;
-}
-
-[[nodiscard]] constexpr bool is_name(std::string_view text, std::string_view also) noexcept {
-    const auto is_letter = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               c == '_';
-    };
-    return !text.empty() && is_letter(text.front()) &&
-           std::all_of(text.begin(), text.end(), [&](char c) {
-               return is_letter(c) || also.find(c) != std::string_view::npos;
-           });
-}
-
-class fault_reader {
-public:
-    constexpr fault_reader(std::span<const script_word> words,
-                           const std::vector<std::string>* nodes)
-        : words_(words), nodes_(nodes) {}
-
-    fault result;
-    script_errc code{};
-    std::size_t column = 0;
-
-    constexpr bool read(const fault_syntax& syntax) {
-        result.kind = syntax.kind;
-        if (!read_word(syntax.keyword)) return false;
-        for (const syntax_part& part : syntax.operands())
-            if (!read_part(part)) return false;
-        return at_ == words_.size() || fail(script_errc::expected_end);
-    }
-
-private:
-    constexpr bool fail(script_errc why) { return fail(why, at_); }
-    constexpr bool fail(script_errc why, std::size_t word) {
-        code = why;
-        column = word < words_.size() ? words_[word].column
-                                      : words_.back().column + words_.back().text.size();
-        return false;
-    }
-
-    [[nodiscard]] constexpr std::string_view next() const {
-        return at_ < words_.size() ? words_[at_].text : std::string_view{};
-    }
-
-    template <class T>
-    constexpr bool take(const std::optional<T>& value, T& out, script_errc why) {
-        if (!value) return fail(why);
-        out = *value;
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_part(const syntax_part& part) {
-        switch (part.what) {
-            case operand::none: break;
-            case operand::word: return read_word(part.word);
-            case operand::node: return read_node(result.node);
-            case operand::peer:
-                if (next() == result.node) return fail(script_errc::same_node);
-                return read_node(result.to);
-            case operand::groups: return read_groups();
-            case operand::lasting: return read_for();
-            case operand::step:
-                return take(read_offset(next()), result.amount, script_errc::expected_step);
-            case operand::offset:
-                return take(read_offset(next()), result.offset, script_errc::expected_step);
-            case operand::drift:
-                return take(read_drift(next()), result.rate, script_errc::expected_drift);
-            case operand::range:
-                return take(read_range(next()), result.sync, script_errc::expected_range);
-            case operand::share:
-                return take(read_probability(next()), result.failing, script_errc::expected_share);
-            case operand::file: return read_file();
-            case operand::changes: return read_changes();
-        }
-        return true;
-    }
-
-    constexpr bool read_word(std::string_view word) {
-        if (next() != word) return fail(script_errc::expected_fault);
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_node(std::string& out) {
-        if (!is_name(next(), "-.")) return fail(script_errc::expected_node);
-        if (nodes_ != nullptr && !std::binary_search(nodes_->begin(), nodes_->end(), next()))
-            return fail(script_errc::unknown_node);
-        out = next();
-        ++at_;
-        return true;
-    }
-
-    [[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::size_t repeated_name() const {
-        std::vector<std::size_t> order;
-        for (std::size_t i = at_; i < words_.size(); ++i)
-            if (words_[i].text != "|") order.push_back(i);
-        std::sort(order.begin(), order.end(), [&](std::size_t a, std::size_t b) {
-            return std::pair(words_[a].text, a) < std::pair(words_[b].text, b);
-        });
-        std::size_t first = words_.size();
-        for (std::size_t i = 1; i < order.size(); ++i)
-            if (words_[order[i - 1]].text == words_[order[i]].text)
-                first = std::min(first, order[i]);
-        return first;
-    }
-
-    COTERIE_DETAIL_CONSTEXPR bool read_groups() {
-        const std::size_t repeated = repeated_name(), first = at_;
-        for (;;) {
-            result.groups.emplace_back();
-            do {
-                if (at_ == repeated && at_ < words_.size()) return fail(script_errc::same_node);
-                std::string name;
-                if (!read_node(name)) return false;
-                result.groups.back().push_back(std::move(name));
-            } while (at_ < words_.size() && next() != "|");
-            if (at_ == words_.size()) break;
-            ++at_;
-        }
-
-        const bool cuts = nodes_ == nullptr || result.groups.size() > 1 ||
-                          result.groups.front().size() < nodes_->size();
-        return cuts || fail(script_errc::whole_cluster, first);
-    }
-
-    constexpr bool read_for() {
-        if (at_ == words_.size()) return true;
-        if (next() != "for") return fail(script_errc::expected_end);
-        ++at_;
-        return take(read_positive(next()), result.amount, script_errc::expected_duration);
-    }
-
-    constexpr bool read_file() {
-        if (!is_name(next(), "-./")) return fail(script_errc::expected_file);
-        result.file = next();
-        ++at_;
-        return true;
-    }
-
-    constexpr bool read_changes() {
-        do {
-            if (!read_change()) return false;
-        } while (at_ < words_.size());
-        return true;
-    }
-
-    constexpr bool read_change() {
-        link_change& c = result.change;
-        const std::string_view key = next();
-        const auto read_share = [&](std::optional<probability>& out) {
-            if (out) return fail(script_errc::expected_change);
-            ++at_;
-            return take(read_probability(next()), out.emplace(), script_errc::expected_share);
-        };
-        if (key == "loss") return read_share(c.loss);
-        if (key == "duplicate") return read_share(c.duplicate);
-        if (key == "corrupt") return read_share(c.corrupt);
-        if (key == "delay" && !c.delay) {
-            ++at_;
-            return take(read_range(next()), c.delay.emplace(), script_errc::expected_range);
-        }
-        if (key == "bandwidth" && !c.bytes_per_second) {
-            ++at_;
-            const auto rate = read_scaled(next(), rate_units, max_rate);
-            if (rate == std::uint64_t{0}) return fail(script_errc::expected_rate);
-            return take(rate, c.bytes_per_second.emplace(), script_errc::expected_rate);
-        }
-        return fail(script_errc::expected_change);
-    }
-
-    std::span<const script_word> words_;
-    const std::vector<std::string>* nodes_;
-    std::size_t at_ = 0;
-};
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault, script_error> read_fault(
-    std::span<const script_word> words, std::size_t line, const std::vector<std::string>* nodes) {
-    if (words[0].text != "at" && words[0].text != "from")
-        return unexpected(script_error{script_errc::expected_at, line, words[0].column});
-    const std::size_t end = words.back().column + words.back().text.size();
-    const auto at =
-        words.size() > 1 ? parse_duration(words[1].text) : parse_duration(std::string_view{});
-    if (!at.has_value() || at->count() < 0)
-        return unexpected(script_error{script_errc::expected_time, line,
-                                       words.size() > 1 ? words[1].column : end});
-    if (words.size() == 2) return unexpected(script_error{script_errc::expected_fault, line, end});
-    script_error furthest{script_errc::expected_fault, line, 0};
-    for (const fault_syntax& syntax : fault_table) {
-        fault_reader reader(words.subspan(2), nodes);
-        if (reader.read(syntax)) {
-            reader.result.at = *at;
-            return std::move(reader.result);
-        }
-        if (reader.column > furthest.column) furthest = {reader.code, line, reader.column};
-    }
-    return unexpected(furthest);
-}
-
-template <class Use>
-constexpr std::optional<script_error> for_each_line(std::string_view text, Use use) {
-    if (text.size() > max_script_text) return script_error{script_errc::too_long, 1, 1};
-    for (std::size_t line = 1;; ++line) {
-        const std::size_t end = text.find_first_of("\r\n");
-        const std::vector<script_word> words = words_of(text.substr(0, end));
-        if (!words.empty())
-            if (const std::optional<script_error> error = use(words, line)) return error;
-        if (end == std::string_view::npos) return {};
-        text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
-    }
-}
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR std::optional<script_error> add_fault(
-    fault_script& script, std::span<const script_word> words, std::size_t line,
-    const std::vector<std::string>* nodes) {
-    if (script.faults.size() == max_script_faults)
-        return script_error{script_errc::too_long, line, words[0].column};
-    auto read = read_fault(words, line, nodes);
-    if (!read.has_value()) return read.error();
-    script.faults.push_back(*std::move(read));
-    return {};
-}
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> read_fault_script(
-    std::string_view text, const std::vector<std::string>* nodes) {
-    fault_script script;
-    const auto error =
-        for_each_line(text, [&](std::span<const script_word> words, std::size_t line) {
-            return add_fault(script, words, line, nodes);
-        });
-    if (error) return unexpected(*error);
-    return script;
-}
-
-}
-
-COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
-    std::string_view text) {
-    return detail::read_fault_script(text, nullptr);
-}
-
-COTERIE_DETAIL_CONSTEXPR expected<fault_script, script_error> parse_fault_script(
-    std::string_view text, std::span<const std::string> nodes) {
-    std::vector<std::string> names(nodes.begin(), nodes.end());
-    std::sort(names.begin(), names.end());
-    return detail::read_fault_script(text, &names);
-}
-
-}
-
-// <coterie/sim/detail/sort_by_time.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-inline void sort_by_time(std::vector<fault>& faults) {
-    event_queue<fault> queue;
-    for (fault& f : faults) {
-        const steady_time at(f.at);
-        queue.push(at, std::move(f));
-    }
-    for (fault& f : faults) f = queue.pop().what;
-}
-
-}
-
 // <coterie/sim/clock_faults.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
@@ -74187,3319 +80922,6 @@ void add_clock_faults(fault_script& script, const clock_fault_profile& profile,
 
 }
 
-// <coterie/sim/disk.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-using disk_errc COTERIE_DETAIL_DEPRECATED("use file_errc") = file_errc;
-using coterie::describe;
-
-struct disk_profile {
-
-    static constexpr std::uint64_t unlimited = ~std::uint64_t{0};
-
-    latency sync = latency::uniform(std::chrono::microseconds(100), std::chrono::milliseconds(2));
-
-    std::uint64_t capacity = unlimited;
-
-    double failure = 0;
-
-    double survival = 0.3;
-
-    double tearing = 0.3;
-
-    double reordering = 0;
-
-    friend constexpr bool operator==(const disk_profile&, const disk_profile&) = default;
-};
-
-class disk {
-public:
-    using bytes = std::vector<std::byte>;
-
-    explicit disk(rng random) noexcept;
-
-    void set_profile(const disk_profile& profile) { profile_ = profile; }
-    [[nodiscard]] const disk_profile& profile() const noexcept { return profile_; }
-
-    expected<void, file_errc> append(std::string_view file, std::span<const std::byte> data);
-
-    expected<void, file_errc> replace(std::string_view file, std::span<const std::byte> data);
-
-    [[nodiscard]] bytes read(std::string_view file) const;
-
-    expected<std::size_t, file_errc> read(std::string_view file, std::uint64_t offset,
-                                          std::span<std::byte> into) const;
-
-    expected<void, file_errc> truncate(std::string_view file, std::uint64_t size);
-
-    expected<void, file_errc> remove(std::string_view file);
-
-    expected<void, file_errc> rename(std::string_view from, std::string_view to);
-
-    expected<void, file_errc> sync(std::string_view file);
-
-    expected<void, file_errc> sync_directory(std::string_view directory);
-
-    expected<void, file_errc> take_directory(std::string_view) { return {}; }
-
-    [[nodiscard]] expected<std::vector<file_entry>, file_errc> list(
-        std::string_view directory) const;
-
-    [[nodiscard]] std::uint64_t position(std::string_view file) const;
-
-    expected<void, file_errc> sync_now(std::string_view file,
-                                       std::uint64_t up_to = ~std::uint64_t{0});
-
-    [[nodiscard]] std::chrono::nanoseconds draw_sync_time() { return profile_.sync.draw(random_); }
-
-    void crash();
-
-    void corrupt(std::string_view path);
-
-    void misdirect(std::string_view path);
-
-    void wipe() noexcept;
-
-    [[nodiscard]] std::uint64_t size() const noexcept;
-
-    [[nodiscard]] std::vector<std::string> files() const;
-
-private:
-
-    using file_id = std::uint64_t;
-    using name_table = std::map<std::string, file_id, std::less<>>;
-
-    struct write {
-        std::uint64_t time;
-        std::uint64_t offset;
-        bytes data;
-        bool cuts;
-    };
-    struct content {
-        bytes seen;
-        bytes durable;
-        std::vector<write> unsynced;
-        std::uint64_t changed = 0;
-    };
-
-    struct renaming {
-        std::uint64_t time;
-        std::string name;
-        file_id file;
-        std::string gone;
-    };
-
-    [[nodiscard]] bool fails() {
-        return profile_.failure > 0 && bernoulli(random_, profile_.failure);
-    }
-    [[nodiscard]] bool has_room(std::uint64_t more) const noexcept;
-    [[nodiscard]] const content* find(std::string_view file) const;
-    [[nodiscard]] content* find(std::string_view file) {
-        return const_cast<content*>(std::as_const(*this).find(file));
-    }
-    file_id make(std::string_view file);
-    void change_names(std::string_view name, file_id file, std::string_view gone);
-    template <class Affected>
-    void make_names_durable(Affected affected);
-    void write_out(content& c, std::uint64_t up_to, double survival);
-    void forget_nameless();
-    void crash(content& c);
-    [[nodiscard]] content* draw_durable(std::string_view path);
-    static void apply(name_table& names, const renaming& r);
-    static void apply(bytes& content, const write& w);
-
-    rng random_;
-    disk_profile profile_;
-    std::map<file_id, content> contents_;
-    name_table names_;
-    name_table durable_names_;
-    std::vector<renaming> renamings_;
-    file_id last_file_ = 0;
-
-    std::uint64_t time_ = 0;
-};
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL bool disk::has_room(std::uint64_t more) const noexcept {
-    const std::uint64_t capacity = profile_.capacity;
-    if (capacity == disk_profile::unlimited) return true;
-    return more <= capacity && size() <= capacity - more;
-}
-
-COTERIE_DETAIL_DECL const disk::content* disk::find(std::string_view file) const {
-    const auto found = names_.find(file);
-    return found == names_.end() ? nullptr : &contents_.at(found->second);
-}
-
-COTERIE_DETAIL_DECL disk::file_id disk::make(std::string_view file) {
-    const file_id id = ++last_file_;
-    contents_[id].changed = time_;
-    change_names(file, id, {});
-    return id;
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::append(std::string_view file,
-                                                           std::span<const std::byte> data) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return unexpected(file_errc::no_space);
-    ++time_;
-    content* const found = find(file);
-    content& c = found != nullptr ? *found : contents_.at(make(file));
-    c.unsynced.push_back({time_, c.seen.size(), bytes(data.begin(), data.end()), false});
-    c.seen.insert(c.seen.end(), data.data(), data.data() + data.size());
-    c.changed = time_;
-    return {};
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::replace(std::string_view file,
-                                                            std::span<const std::byte> data) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (!has_room(data.size())) return unexpected(file_errc::no_space);
-    ++time_;
-    content& c = contents_.at(make(file));
-    c.seen.assign(data.begin(), data.end());
-    c.durable = c.seen;
-    forget_nameless();
-    return {};
-}
-
-COTERIE_DETAIL_DECL disk::bytes disk::read(std::string_view file) const {
-    const content* const c = find(file);
-    return c == nullptr ? bytes{} : c->seen;
-}
-
-COTERIE_DETAIL_DECL expected<std::size_t, file_errc> disk::read(std::string_view file,
-                                                                std::uint64_t offset,
-                                                                std::span<std::byte> into) const {
-    const content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    if (offset >= c->seen.size()) return 0;
-    const auto from = std::span(c->seen).subspan(static_cast<std::size_t>(offset));
-    const std::size_t size = std::min(from.size(), into.size());
-    std::copy_n(from.begin(), size, into.begin());
-    return size;
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::truncate(std::string_view file,
-                                                             std::uint64_t size) {
-    if (fails()) return unexpected(file_errc::io_error);
-    content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    if (size >= c->seen.size()) return {};
-    c->unsynced.push_back({++time_, size, {}, true});
-    apply(c->seen, c->unsynced.back());
-    c->changed = time_;
-    return {};
-}
-
-COTERIE_DETAIL_DECL void disk::apply(bytes& content, const write& w) {
-    const auto offset = static_cast<std::size_t>(w.offset);
-    if (w.cuts && content.size() > offset) content.resize(offset);
-    if (w.data.empty()) return;
-    if (content.size() < offset + w.data.size()) content.resize(offset + w.data.size());
-    std::copy(w.data.begin(), w.data.end(), content.begin() + static_cast<std::ptrdiff_t>(offset));
-}
-
-COTERIE_DETAIL_DECL void disk::apply(name_table& names, const renaming& r) {
-    if (!r.gone.empty()) names.erase(r.gone);
-    if (r.file != 0) names[r.name] = r.file;
-}
-
-COTERIE_DETAIL_DECL void disk::change_names(std::string_view name, file_id file,
-                                            std::string_view gone) {
-    renamings_.push_back({time_, std::string(name), file, std::string(gone)});
-    apply(names_, renamings_.back());
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::remove(std::string_view file) {
-    if (fails()) return unexpected(file_errc::io_error);
-    if (find(file) == nullptr) return unexpected(file_errc::not_found);
-    ++time_;
-    change_names({}, 0, file);
-    return {};
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from,
-                                                           std::string_view to) {
-    if (fails()) return unexpected(file_errc::io_error);
-    const auto found = names_.find(from);
-    if (found == names_.end()) return unexpected(file_errc::not_found);
-    ++time_;
-    contents_.at(found->second).changed = time_;
-    change_names(to, found->second, from);
-    return {};
-}
-
-template <class Affected>
-void disk::make_names_durable(Affected affected) {
-    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
-        const bool now = affected(r);
-        if (now) apply(durable_names_, r);
-        return now;
-    });
-    renamings_.erase(done, renamings_.end());
-    forget_nameless();
-}
-
-COTERIE_DETAIL_DECL void disk::forget_nameless() {
-
-    const std::size_t named_at_most = names_.size() + durable_names_.size() + renamings_.size();
-    if (contents_.size() <= 2 * named_at_most) return;
-    std::vector<file_id> named;
-    for (const auto& [name, id] : names_) named.push_back(id);
-    for (const auto& [name, id] : durable_names_) named.push_back(id);
-    for (const renaming& r : renamings_) named.push_back(r.file);
-    std::sort(named.data(), named.data() + named.size());
-    std::erase_if(contents_, [&](const auto& c) {
-        return !std::binary_search(named.begin(), named.end(), c.first);
-    });
-}
-
-COTERIE_DETAIL_DECL expected<std::vector<file_entry>, file_errc> disk::list(
-    std::string_view directory) const {
-    std::vector<file_entry> found;
-    const std::string prefix = std::string(directory) + '/';
-    for (auto f = names_.lower_bound(prefix); f != names_.end() && f->first.starts_with(prefix);
-         ++f) {
-        std::string name = f->first.substr(prefix.size());
-        if (name.find('/') == std::string::npos)
-            found.push_back({std::move(name), contents_.at(f->second).seen.size()});
-    }
-    return found;
-}
-
-COTERIE_DETAIL_DECL void disk::write_out(content& c, std::uint64_t up_to, double survival) {
-    auto next = c.unsynced.begin();
-    for (; next != c.unsynced.end() && next->time <= up_to; ++next)
-        if (survival == 1 || bernoulli(random_, survival)) apply(c.durable, *next);
-    c.unsynced.erase(c.unsynced.begin(), next);
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync(std::string_view file) {
-    content* const c = find(file);
-    if (c == nullptr) return unexpected(file_errc::not_found);
-    const bool failed = fails();
-    write_out(*c, time_, failed ? profile_.survival : 1);
-    if (failed) return unexpected(file_errc::io_error);
-    return {};
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_directory(std::string_view directory) {
-    if (fails()) return unexpected(file_errc::io_error);
-    const auto is_here = [directory](std::string_view name) {
-        const std::size_t slash = name.rfind('/');
-        return slash != std::string_view::npos && name.substr(0, slash) == directory;
-    };
-    make_names_durable([&](const renaming& r) { return is_here(r.name) || is_here(r.gone); });
-    return {};
-}
-
-COTERIE_DETAIL_DECL std::uint64_t disk::position(std::string_view file) const {
-    const content* const c = find(file);
-    return c == nullptr ? 0 : c->changed;
-}
-
-COTERIE_DETAIL_DECL expected<void, file_errc> disk::sync_now(std::string_view file,
-                                                             std::uint64_t up_to) {
-    const bool failed = fails();
-    if (!failed)
-        make_names_durable([&](const renaming& r) {
-            return r.time <= up_to && (r.name == file || r.gone == file);
-        });
-
-    const auto found = durable_names_.find(file);
-    if (found != durable_names_.end())
-        write_out(contents_.at(found->second), up_to, failed ? profile_.survival : 1);
-    if (failed) return unexpected(file_errc::io_error);
-    return {};
-}
-
-COTERIE_DETAIL_DECL void disk::crash() {
-    for (const renaming& r : renamings_)
-        if (bernoulli(random_, profile_.survival)) apply(durable_names_, r);
-    renamings_.clear();
-    names_ = durable_names_;
-    for (const auto& [name, id] : names_) crash(contents_.at(id));
-    forget_nameless();
-}
-
-COTERIE_DETAIL_DECL void disk::crash(content& c) {
-    const auto is_reordered = [this] {
-        return profile_.reordering > 0 && bernoulli(random_, profile_.reordering);
-    };
-    for (write& w : c.unsynced) {
-        if (bernoulli(random_, profile_.survival)) {
-            apply(c.durable, w);
-            continue;
-        }
-        if (!w.data.empty() && bernoulli(random_, profile_.tearing)) {
-            w.data.resize(static_cast<std::size_t>(uniform_below(random_, w.data.size())));
-            if (!w.data.empty() && is_reordered()) {
-                const std::uint64_t lost = uniform_below(random_, w.data.size());
-                w.data.erase(w.data.begin(), w.data.begin() + static_cast<std::ptrdiff_t>(lost));
-                w.offset += lost;
-            }
-            apply(c.durable, w);
-        }
-        if (!is_reordered()) break;
-    }
-    c.unsynced.clear();
-    c.seen = c.durable;
-}
-
-COTERIE_DETAIL_DECL disk::content* disk::draw_durable(std::string_view path) {
-    const std::string prefix = std::string(path) + '/';
-    std::vector<content*> found;
-    for (const auto& [name, id] : durable_names_)
-        if ((name == path || name.starts_with(prefix)) && !contents_.at(id).durable.empty())
-            found.push_back(&contents_.at(id));
-    if (found.empty()) return nullptr;
-    if (found.size() == 1) return found.front();
-    return found[static_cast<std::size_t>(uniform_below(random_, found.size()))];
-}
-
-COTERIE_DETAIL_DECL void disk::corrupt(std::string_view path) {
-    content* const c = draw_durable(path);
-    if (c == nullptr) return;
-    const auto bit = static_cast<std::size_t>(uniform_below(random_, c->durable.size() * 8));
-    const std::byte flipped = std::byte{1} << (bit % 8);
-    c->durable[bit / 8] ^= flipped;
-    if (bit / 8 < c->seen.size()) c->seen[bit / 8] ^= flipped;
-}
-
-COTERIE_DETAIL_DECL void disk::misdirect(std::string_view path) {
-    content* const c = draw_durable(path);
-    if (c == nullptr || c->durable.size() < 2) return;
-    const std::size_t size = std::min<std::size_t>(512, c->durable.size() / 2);
-    const std::size_t blocks = c->durable.size() / size;
-    const std::uint64_t drawn = uniform_below(random_, blocks);
-    const auto from = static_cast<std::size_t>(drawn);
-    const auto to =
-        static_cast<std::size_t>((drawn + 1 + uniform_below(random_, blocks - 1)) % blocks);
-    for (std::size_t i = 0; i < size; ++i) {
-        const std::byte b = c->durable[from * size + i];
-        c->durable[to * size + i] = b;
-        if (to * size + i < c->seen.size()) c->seen[to * size + i] = b;
-    }
-}
-
-COTERIE_DETAIL_DECL void disk::wipe() noexcept {
-    contents_.clear();
-    names_.clear();
-    durable_names_.clear();
-    renamings_.clear();
-}
-
-COTERIE_DETAIL_DECL std::uint64_t disk::size() const noexcept {
-    std::uint64_t sum = 0;
-    for (const auto& [name, id] : names_) sum += contents_.at(id).seen.size();
-    return sum;
-}
-
-COTERIE_DETAIL_DECL std::vector<std::string> disk::files() const {
-    std::vector<std::string> names;
-    names.reserve(names_.size());
-    for (const auto& [name, id] : names_) names.push_back(name);
-    return names;
-}
-
-COTERIE_DETAIL_DECL disk::disk(rng random) noexcept : random_(random) {}
-
-#endif
-
-}
-
-// <coterie/sim/draw_script.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct fault_weights {
-    std::uint32_t partition = 4;
-    std::uint32_t cut = 2;
-    std::uint32_t hold = 1;
-    std::uint32_t bad_link = 2;
-    std::uint32_t bad_links = 2;
-
-    std::uint32_t crash = 4;
-
-    std::uint32_t pause = 2;
-
-    std::uint32_t step = 1;
-
-    std::uint32_t drift = 1;
-
-    std::uint32_t freeze = 1;
-
-    std::uint32_t disk_full = 1;
-
-    std::uint32_t disk_slow = 1;
-
-    std::uint32_t disk_failing = 1;
-};
-
-struct nemesis_profile {
-
-    std::chrono::nanoseconds duration = std::chrono::seconds(30);
-
-    std::chrono::nanoseconds calm = std::chrono::seconds(30);
-
-    std::chrono::nanoseconds between = std::chrono::seconds(1);
-
-    std::chrono::nanoseconds lasting = std::chrono::seconds(2);
-    fault_weights weights{};
-
-    probability loss = percent(30);
-    probability duplicate = percent(10);
-    probability corrupt{};
-
-    std::chrono::nanoseconds delay = std::chrono::milliseconds(500);
-
-    std::chrono::nanoseconds step = std::chrono::seconds(2);
-    sim::drift drift = ppm(500);
-
-    std::chrono::nanoseconds sync = std::chrono::seconds(1);
-    probability disk_failing = percent(50);
-
-    bool minority_down = true;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept {
-        COTERIE_DETAIL_REFUSE_NO_LIMIT(duration, "the whole script is drawn at once");
-        COTERIE_DETAIL_REFUSE_OVERFLOW(calm);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(between);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(lasting);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(step);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(sync);
-        if (between.count() < 0) return "between: expected 0 or more";
-        if (lasting.count() < 0) return "lasting: expected 0 or more";
-        if (weights.drift > 0 &&
-            (drift.parts_per_billion < 0 || drift.parts_per_billion >= 500'000'000))
-            return "drift: expected 0 or more, and less than 500000 ppm";
-        return nullptr;
-    }
-};
-
-template <random_bit_generator G>
-[[nodiscard]] fault_script draw_script(const nemesis_profile& profile,
-                                       std::span<const std::string> nodes, G&& random);
-
-namespace detail {
-
-template <class G>
-class script_drawer {
-    using nanoseconds = std::chrono::nanoseconds;
-
-public:
-    script_drawer(const nemesis_profile& profile, std::span<const std::string> nodes, G& random)
-        : profile_(profile),
-          nodes_(nodes),
-          random_(random),
-          busy_(nodes.size()),
-          out_(nodes.size()) {}
-
-    fault_script draw() {
-        for (nanoseconds t = pause(profile_.between); t < profile_.duration;
-             t = coterie::detail::saturating_sum(t, pause(profile_.between)))
-            draw_fault(t);
-        sort_by_time(script_.faults);
-        script_.faults.push_back({.at = whole(profile_.duration), .kind = fault_kind::calm});
-        return std::move(script_);
-    }
-
-private:
-    static nanoseconds whole(nanoseconds d) {
-        return std::max(nanoseconds(std::chrono::milliseconds(1)),
-                        nanoseconds(std::chrono::duration_cast<std::chrono::milliseconds>(d)));
-    }
-    nanoseconds pause(nanoseconds mean) { return whole(draw_exponential(random_, mean)); }
-    nanoseconds up_to(nanoseconds most) {
-        return whole(nanoseconds(
-            uniform_between(random_, std::int64_t{0},
-                            static_cast<std::int64_t>(std::max(most, nanoseconds(0)).count()))));
-    }
-
-    probability up_to(probability most) {
-        const std::uint32_t steps = most.per_million / 1'000;
-        return {steps == 0 ? most.per_million
-                           : uniform_between(random_, std::uint32_t{1}, steps) * 1'000};
-    }
-    bool coin() { return uniform_below(random_, 2) == 0; }
-
-    void draw_fault(nanoseconds t) {
-        const fault_weights& w = profile_.weights;
-        const std::pair<std::uint32_t, void (script_drawer::*)(nanoseconds, nanoseconds)> kinds[] =
-            {
-                {w.partition, &script_drawer::draw_partition},
-                {w.cut, &script_drawer::draw_cut},
-                {w.hold, &script_drawer::draw_hold},
-                {w.bad_link, &script_drawer::draw_bad_link},
-                {w.bad_links, &script_drawer::draw_bad_links},
-                {w.crash, &script_drawer::draw_crash},
-                {w.pause, &script_drawer::draw_pause},
-                {w.step, &script_drawer::draw_step},
-                {w.drift, &script_drawer::draw_drift},
-                {w.freeze, &script_drawer::draw_freeze},
-                {w.disk_full, &script_drawer::draw_full},
-                {w.disk_slow, &script_drawer::draw_slow},
-                {w.disk_failing, &script_drawer::draw_failing},
-            };
-        std::uint64_t sum = 0;
-        for (const auto& kind : kinds) sum += kind.first;
-        if (sum == 0) return;
-        std::uint64_t choice = uniform_below(random_, sum);
-        const nanoseconds end = coterie::detail::saturating_sum(t, pause(profile_.lasting));
-        for (const auto& [weight, draw_kind] : kinds) {
-            if (choice < weight) return (this->*draw_kind)(t, end);
-            choice -= weight;
-        }
-    }
-
-    void add(fault f) { script_.faults.push_back(std::move(f)); }
-
-    void add_end(fault f) {
-        if (f.at < profile_.duration) add(std::move(f));
-    }
-
-    std::optional<std::size_t> claim(nanoseconds t, nanoseconds end) {
-        if (nodes_.empty()) return {};
-        const std::size_t node = coterie::detail::index_below(random_, nodes_.size());
-        if (busy_[node] > t) return {};
-        busy_[node] = end;
-        return node;
-    }
-
-    std::optional<std::size_t> claim_out(nanoseconds t, nanoseconds end) {
-        const auto out = static_cast<std::size_t>(
-            std::count_if(out_.begin(), out_.end(), [&](nanoseconds until) { return until > t; }));
-        if (profile_.minority_down && (out + 1) * 2 >= nodes_.size()) return {};
-        const auto node = claim(t, end);
-        if (node) out_[*node] = end;
-        return node;
-    }
-    bool claim(nanoseconds& busy, nanoseconds t, nanoseconds end) {
-        if (nodes_.size() < 2 || busy > t) return false;
-        busy = end;
-        return true;
-    }
-
-    void draw_partition(nanoseconds t, nanoseconds end) {
-        if (!claim(network_busy_, t, end)) return;
-        std::vector<std::string> order(nodes_.begin(), nodes_.end());
-        for (std::size_t i = order.size(); i > 1; --i)
-            std::swap(order[i - 1], order[coterie::detail::index_below(random_, i)]);
-        const auto middle = order.begin() + static_cast<std::ptrdiff_t>(
-                                                1 + uniform_below(random_, order.size() - 1));
-        std::sort(order.begin(), middle);
-        std::sort(middle, order.end());
-        add({.at = t,
-             .kind = fault_kind::partition,
-             .groups = {{order.begin(), middle}, {middle, order.end()}}});
-        add_end({.at = end, .kind = fault_kind::heal});
-    }
-
-    fault on_some_link(nanoseconds t, fault_kind kind) {
-        const std::size_t from = coterie::detail::index_below(random_, nodes_.size());
-        const std::size_t to =
-            (from + 1 + coterie::detail::index_below(random_, nodes_.size() - 1)) % nodes_.size();
-        return {.at = t, .kind = kind, .node = nodes_[from], .to = nodes_[to]};
-    }
-    void draw_closed_link(nanoseconds t, nanoseconds end, fault_kind kind) {
-        if (!claim(network_busy_, t, end)) return;
-        fault closed = on_some_link(t, kind);
-        add(closed);
-        closed.at = end;
-        closed.kind = fault_kind::release;
-        add_end(std::move(closed));
-    }
-    void draw_cut(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::cut); }
-    void draw_hold(nanoseconds t, nanoseconds end) { draw_closed_link(t, end, fault_kind::hold); }
-
-    link_change draw_change() {
-        link_change c;
-        if (coin()) c.loss = up_to(profile_.loss);
-        if (coin()) c.duplicate = up_to(profile_.duplicate);
-        if (coin() && profile_.corrupt.per_million > 0) c.corrupt = up_to(profile_.corrupt);
-        if (coin() || c == link_change{}) {
-            const nanoseconds high = up_to(profile_.delay);
-            c.delay = delay_range{std::min(up_to(high), high), high};
-        }
-        return c;
-    }
-    void draw_bad_link(nanoseconds t, nanoseconds end) {
-        if (!claim(links_busy_, t, end)) return;
-        fault bad = on_some_link(t, fault_kind::link);
-        fault well = bad;
-        bad.change = draw_change();
-        add(std::move(bad));
-        well.at = end;
-        well.kind = fault_kind::link_well;
-        add_end(std::move(well));
-    }
-    void draw_bad_links(nanoseconds t, nanoseconds end) {
-        if (!claim(links_busy_, t, end)) return;
-        add({.at = t, .kind = fault_kind::links, .change = draw_change()});
-        add_end({.at = end, .kind = fault_kind::links_well});
-    }
-
-    void draw_crash(nanoseconds t, nanoseconds end) {
-        const auto node = claim_out(t, end);
-        if (!node) return;
-        add({.at = t, .kind = fault_kind::crash, .node = nodes_[*node]});
-        add_end({.at = end, .kind = fault_kind::restart, .node = nodes_[*node]});
-    }
-    void draw_pause(nanoseconds t, nanoseconds end) {
-        if (const auto node = claim_out(t, end))
-            add({.at = t, .kind = fault_kind::pause, .node = nodes_[*node], .amount = end - t});
-    }
-    void draw_step(nanoseconds t, nanoseconds  ) {
-        const auto node = claim(t, t);
-        if (!node) return;
-        const nanoseconds by = up_to(profile_.step);
-        add({.at = t,
-             .kind = fault_kind::step,
-             .node = nodes_[*node],
-             .amount = coin() ? by : -by});
-    }
-    void draw_drift(nanoseconds t, nanoseconds end) {
-        const auto node = claim(t, end);
-        if (!node) return;
-        const std::int64_t most = profile_.drift.parts_per_billion / 1'000;
-        add({.at = t,
-             .kind = fault_kind::drift,
-             .node = nodes_[*node],
-             .rate = ppm(uniform_between(random_, -most, most))});
-        add_end({.at = end, .kind = fault_kind::drift, .node = nodes_[*node]});
-    }
-    void draw_freeze(nanoseconds t, nanoseconds end) {
-        if (const auto node = claim_out(t, end))
-            add({.at = t, .kind = fault_kind::freeze, .node = nodes_[*node], .amount = end - t});
-    }
-    void draw_bad_disk(nanoseconds t, nanoseconds end, fault bad) {
-        const auto node = claim(t, end);
-        if (!node) return;
-        bad.at = t;
-        bad.node = nodes_[*node];
-        add(std::move(bad));
-        add_end({.at = end, .kind = fault_kind::disk_well, .node = nodes_[*node]});
-    }
-    void draw_full(nanoseconds t, nanoseconds end) {
-        draw_bad_disk(t, end, {.kind = fault_kind::disk_full});
-    }
-    void draw_slow(nanoseconds t, nanoseconds end) {
-        const nanoseconds high = up_to(profile_.sync);
-        draw_bad_disk(t, end, {.kind = fault_kind::disk_slow, .sync = {whole(high / 2), high}});
-    }
-    void draw_failing(nanoseconds t, nanoseconds end) {
-        draw_bad_disk(t, end,
-                      {.kind = fault_kind::disk_failing, .failing = up_to(profile_.disk_failing)});
-    }
-
-    const nemesis_profile& profile_;
-    std::span<const std::string> nodes_;
-    G& random_;
-    fault_script script_;
-
-    std::vector<nanoseconds> busy_;
-    nanoseconds network_busy_{};
-    nanoseconds links_busy_{};
-
-    std::vector<nanoseconds> out_;
-};
-
-}
-
-template <random_bit_generator G>
-fault_script draw_script(const nemesis_profile& profile, std::span<const std::string> nodes,
-                         G&& random) {
-    COTERIE_DETAIL_REQUIRE_VALID(profile);
-    return detail::script_drawer(profile, nodes, random).draw();
-}
-
-}
-#include <mutex>
-#include <thread>
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
-#include <deque>
-#include <iterator>
-
-// <coterie/trace/trace_hash.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-class trace_hash {
-public:
-
-    void add(std::initializer_list<std::uint64_t> numbers, std::string_view text = {}) noexcept {
-        sum_of_words record;
-        for (const std::uint64_t x : numbers) record.add(x);
-        record.add(text.size());
-        std::size_t i = 0;
-        for (; i + 8 <= text.size(); i += 8) record.add(word_at(text, i));
-        if (i < text.size()) record.add(last_word(text));
-        state_ = coterie::detail::mix64(state_ ^ record.sum);
-    }
-
-    [[nodiscard]] std::uint64_t value() const noexcept { return state_; }
-
-    friend bool operator==(const trace_hash&, const trace_hash&) = default;
-
-private:
-
-    struct sum_of_words {
-        std::uint64_t sum = 0;
-        std::uint64_t place = 0;
-
-        void add(std::uint64_t x) noexcept {
-            place += 0x9E3779B97F4A7C15U;
-            sum += coterie::detail::mix64(x ^ place);
-        }
-    };
-
-    static std::uint64_t word_at(std::string_view text, std::size_t i) noexcept {
-        std::array<std::byte, 8> bytes{};
-        std::memcpy(bytes.data(), text.data() + i, bytes.size());
-        return coterie::detail::load<std::uint64_t, std::endian::little>(bytes.data());
-    }
-
-    static std::uint64_t last_word(std::string_view text) noexcept {
-        if (text.size() >= 8) return word_at(text, text.size() - 8);
-        std::uint64_t word = 0;
-        for (const char c : text) word = word << 8 | static_cast<unsigned char>(c);
-        return word;
-    }
-
-    std::uint64_t state_ = 0;
-};
-
-}
-
-// <coterie/trace/trace.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-using message_number = std::uint64_t;
-
-enum class trace_kind : std::uint8_t {
-    start,
-    crash,
-    restart,
-    pause,
-    resume,
-    send,
-    receive,
-    lose,
-    note,
-    fault,
-};
-
-[[nodiscard]] constexpr const char* describe(trace_kind kind) noexcept {
-    switch (kind) {
-        case trace_kind::start: return "start";
-        case trace_kind::crash: return "crash";
-        case trace_kind::restart: return "restart";
-        case trace_kind::pause: return "pause";
-        case trace_kind::resume: return "resume";
-        case trace_kind::send: return "send";
-        case trace_kind::receive: return "receive";
-        case trace_kind::lose: return "lose";
-        case trace_kind::note: return "note";
-        case trace_kind::fault: return "fault";
-    }
-    return "unknown kind of event";
-}
-
-[[nodiscard]] constexpr bool is_of_message(trace_kind kind) noexcept {
-    return kind == trace_kind::send || kind == trace_kind::receive || kind == trace_kind::lose;
-}
-
-struct trace_event {
-    steady_time at;
-    trace_kind kind;
-    node_id node;
-    node_id peer;
-    message_number message;
-    std::string_view text;
-};
-
-struct blocked_link {
-    node_id from;
-    node_id to;
-
-    friend constexpr bool operator==(const blocked_link&, const blocked_link&) = default;
-};
-
-struct network_state {
-    steady_time at;
-
-    std::vector<std::uint32_t> group_of_node;
-
-    std::vector<blocked_link> blocked;
-
-    [[nodiscard]] std::uint32_t group(node_id n) const noexcept {
-        return n < group_of_node.size() ? group_of_node[n] : 0;
-    }
-
-    [[nodiscard]] bool is_whole() const noexcept {
-        return blocked.empty() && std::all_of(group_of_node.begin(), group_of_node.end(),
-                                              [this](auto g) { return g == group_of_node[0]; });
-    }
-};
-
-struct trace_options {
-
-    std::size_t keep = 10'000'000;
-
-    std::size_t max_text = 1024;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-};
-
-class trace {
-public:
-
-    static constexpr node_id max_nodes = 1 << 16;
-
-    class const_iterator;
-    using value_type = trace_event;
-
-    trace() = default;
-    explicit trace(trace_options options);
-
-    void name_node(node_id node, std::string_view name);
-
-    void record(steady_time at, trace_kind kind, node_id node, node_id peer, message_number message,
-                std::string_view text) {
-        if (node != no_node || kind != trace_kind::fault) count_node(node);
-        if (is_of_message(kind)) count_node(peer);
-        const auto nodes = std::uint64_t{node} << 32 | peer;
-        hash_.add({static_cast<std::uint64_t>(kind), word(at), nodes, message}, text);
-        ++recorded_;
-        if (options_.keep == 0) return;
-        if (blocks_.empty() || blocks_.back().events.size() == block_size) open_block();
-        blocks_.back().push_back(at, kind, node, peer, message, cut(text));
-        if (size_ == options_.keep)
-            drop_first();
-        else
-            ++size_;
-    }
-
-    void separate(steady_time at, std::span<const std::uint32_t> group_of_node,
-                  std::span<const blocked_link> blocked = {});
-
-    [[nodiscard]] std::size_t size() const noexcept { return size_; }
-    [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
-
-    [[nodiscard]] std::uint64_t dropped() const noexcept { return recorded_ - size_; }
-
-    [[nodiscard]] trace_event operator[](std::size_t i) const noexcept {
-        COTERIE_ASSERT(i < size_);
-        return blocks_[(first_ + i) / block_size][(first_ + i) % block_size];
-    }
-
-    [[nodiscard]] const_iterator begin() const noexcept;
-
-    [[nodiscard]] const_iterator end() const noexcept;
-
-    [[nodiscard]] node_id nodes() const noexcept { return nodes_; }
-
-    [[nodiscard]] std::string name(node_id node) const {
-        if (node < names_.size() && !names_[node].empty()) return names_[node];
-        std::string name = "n";
-        coterie::detail::append_decimal(name, node);
-        return name;
-    }
-
-    [[nodiscard]] const std::deque<network_state>& network() const noexcept { return network_; }
-
-    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_.value(); }
-
-    [[nodiscard]] std::size_t heap_bytes() const noexcept {
-        std::size_t bytes = spare_.heap_bytes();
-        for (const block& b : blocks_) bytes += sizeof(block) + b.heap_bytes();
-        return bytes;
-    }
-
-private:
-    static constexpr std::size_t block_size = 1024;
-
-    static constexpr std::uint64_t tag_name = 100;
-    static constexpr std::uint64_t tag_network = 101;
-
-    struct entry {
-        steady_time at;
-        message_number message;
-        node_id node;
-        node_id peer;
-        std::uint32_t text_end;
-        trace_kind kind;
-    };
-
-    struct block {
-        std::vector<entry> events;
-        std::string texts;
-
-        void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
-                       message_number message, std::string_view text) {
-            texts.append(text);
-            events.push_back(
-                {at, message, node, peer, static_cast<std::uint32_t>(texts.size()), kind});
-        }
-
-        trace_event operator[](std::size_t i) const noexcept {
-            const entry& e = events[i];
-            const std::size_t start = i == 0 ? 0 : events[i - 1].text_end;
-            return {e.at,   e.kind,    e.node,
-                    e.peer, e.message, std::string_view(texts).substr(start, e.text_end - start)};
-        }
-
-        [[nodiscard]] std::size_t heap_bytes() const noexcept {
-            return events.capacity() * sizeof(entry) + texts.capacity();
-        }
-    };
-
-    static std::uint64_t word(steady_time t) noexcept {
-        return static_cast<std::uint64_t>(t.time_since_epoch().count());
-    }
-
-    void count_node(node_id node) noexcept {
-        COTERIE_ASSERT(node < max_nodes);
-        nodes_ = std::max(nodes_, node + 1);
-    }
-
-    [[nodiscard]] std::string_view cut(std::string_view text) const noexcept {
-        const std::size_t limit = std::min<std::size_t>(options_.max_text, max_text_ever);
-        if (text.size() <= limit) return text;
-        std::size_t end = limit;
-        while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80) --end;
-        return text.substr(0, end);
-    }
-
-    void open_block();
-
-    void drop_first();
-
-    static constexpr std::size_t max_text_ever = std::size_t{1} << 21;
-
-    trace_options options_;
-    std::deque<block> blocks_;
-    block spare_;
-    std::size_t first_ = 0;
-    std::size_t size_ = 0;
-    std::uint64_t recorded_ = 0;
-    std::vector<std::string> names_;
-    node_id nodes_ = 0;
-    std::deque<network_state> network_;
-    trace_hash hash_;
-};
-
-class trace::const_iterator {
-public:
-    using value_type = trace_event;
-    using difference_type = std::ptrdiff_t;
-    using reference = trace_event;
-    using pointer = void;
-    using iterator_category = std::input_iterator_tag;
-
-    const_iterator() = default;
-    const_iterator(const trace& of, std::size_t i) noexcept : trace_(&of), i_(i) {}
-
-    trace_event operator*() const noexcept { return (*trace_)[i_]; }
-    const_iterator& operator++() noexcept {
-        ++i_;
-        return *this;
-    }
-    const_iterator operator++(int) noexcept { return {*trace_, i_++}; }
-
-    friend bool operator==(const const_iterator&, const const_iterator&) = default;
-
-private:
-    const trace* trace_ = nullptr;
-    std::size_t i_ = 0;
-};
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL trace::const_iterator trace::begin() const noexcept { return {*this, 0}; }
-
-COTERIE_DETAIL_DECL trace::const_iterator trace::end() const noexcept { return {*this, size_}; }
-
-COTERIE_DETAIL_DECL void trace::separate(steady_time at,
-                                         std::span<const std::uint32_t> group_of_node,
-                                         std::span<const blocked_link> blocked) {
-    hash_.add({tag_network, word(at), group_of_node.size(), blocked.size()});
-    for (const std::uint32_t group : group_of_node) hash_.add({group});
-    for (const blocked_link& l : blocked) hash_.add({l.from, l.to});
-    network_.push_back(
-        {at, {group_of_node.begin(), group_of_node.end()}, {blocked.begin(), blocked.end()}});
-    if (network_.size() > std::max<std::size_t>(options_.keep, 1)) network_.pop_front();
-}
-
-COTERIE_DETAIL_DECL trace::trace(trace_options options) : options_(options) {}
-
-COTERIE_DETAIL_DECL void trace::name_node(node_id node, std::string_view name) {
-    count_node(node);
-    if (names_.size() <= node) names_.resize(node + std::size_t{1});
-    names_[node] = cut(name);
-    hash_.add({tag_name, node}, name);
-}
-
-COTERIE_DETAIL_DECL void trace::open_block() {
-    if (!blocks_.empty()) blocks_.back().texts.shrink_to_fit();
-    blocks_.push_back(std::exchange(spare_, block{}));
-    blocks_.back().events.reserve(block_size);
-}
-
-COTERIE_DETAIL_DECL void trace::drop_first() {
-    if (++first_ < block_size) return;
-    first_ = 0;
-    spare_ = std::move(blocks_.front());
-    spare_.events.clear();
-    spare_.texts.clear();
-    blocks_.pop_front();
-}
-
-#endif
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM)
-
-// <coterie/sim/detail/moved_names.hpp>
-namespace coterie_deprecated {
-using coterie::trace::trace;
-}
-
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-using namespace ::coterie_deprecated;
-
-using coterie::callback;
-using trace::blocked_link;
-using trace::describe;
-using trace::is_of_message;
-using trace::message_number;
-using trace::network_state;
-using trace::no_node;
-using trace::node_id;
-using trace::trace_event;
-using trace::trace_hash;
-using trace::trace_kind;
-using trace::trace_options;
-
-}
-
-// <coterie/sim/scenario_setup.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct scenario_setup {
-    std::uint64_t seed = 0;
-
-    trace::node_id nodes = 0;
-
-    std::uint64_t operations = 0;
-    fault_script faults{};
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        append_line(out, "seed ", seed);
-        append_line(out, "nodes ", nodes);
-        append_line(out, "operations ", operations);
-        faults.append_to(out);
-    }
-
-    friend bool operator==(const scenario_setup&, const scenario_setup&) = default;
-
-private:
-    template <class Out>
-    static constexpr void append_line(Out& out, std::string_view key, std::uint64_t value) {
-        out.append(key);
-        coterie::detail::append_decimal(out, value);
-        out.push_back('\n');
-    }
-};
-
-[[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
-    std::string_view text);
-
-struct scenario_result {
-    bool passed = true;
-
-    std::string failure{};
-
-    std::uint64_t hash = 0;
-
-    std::uint64_t events = 0;
-
-    friend COTERIE_DETAIL_CONSTEXPR bool operator==(const scenario_result&,
-                                                    const scenario_result&) = default;
-};
-
-[[nodiscard]] constexpr bool same_failure(const scenario_result& a, const scenario_result& b) {
-    const auto way = [](std::string_view text) { return text.substr(0, text.find(':')); };
-    return !a.passed && !b.passed && way(a.failure) == way(b.failure);
-}
-
-template <class S>
-concept scenario =
-    requires(const S& s, std::uint64_t seed, const scenario_setup& setup, trace::trace* recorder) {
-        { s.setup(seed) } -> std::same_as<scenario_setup>;
-        { s.run(setup, recorder) } -> std::same_as<scenario_result>;
-    };
-
-[[nodiscard]] inline std::vector<std::string> node_names(trace::node_id count) {
-    std::vector<std::string> names(count, "n");
-    for (trace::node_id i = 0; i < count; ++i)
-        coterie::detail::append_decimal(names[i], std::uint64_t{i} + 1);
-    return names;
-}
-
-namespace detail {
-
-inline constexpr std::uint64_t max_setup_nodes = 10'000;
-
-class setup_reader {
-public:
-    explicit constexpr setup_reader(scenario_setup& setup) : setup_(setup) {}
-
-    [[nodiscard]] constexpr bool takes(std::string_view key) const {
-        return key == "seed" || key == "nodes" || key == "operations";
-    }
-
-    constexpr std::optional<script_error> read(std::span<const script_word> words,
-                                               std::size_t line) {
-        const std::string_view key = words[0].text;
-        bool& is_known = known_[key == "seed" ? 0 : key == "nodes" ? 1 : 2];
-        const std::uint64_t most = key == "nodes" ? max_setup_nodes : ~std::uint64_t{0};
-        if (is_known || !setup_.faults.faults.empty())
-            return script_error{script_errc::expected_at, line, words[0].column};
-        is_known = true;
-        if (words.size() < 2)
-            return script_error{script_errc::expected_number, line, words[0].column + key.size()};
-        const std::size_t digits = count_digits(words[1].text);
-        const auto number = read_number(words[1].text, digits, most);
-        if (!number.has_value() || digits != words[1].text.size())
-            return script_error{script_errc::expected_number, line, words[1].column};
-        if (words.size() > 2) return script_error{script_errc::expected_end, line, words[2].column};
-        if (key == "seed")
-            setup_.seed = *number;
-        else if (key == "nodes")
-            setup_.nodes = static_cast<trace::node_id>(*number);
-        else
-            setup_.operations = *number;
-        return {};
-    }
-
-private:
-    scenario_setup& setup_;
-    bool known_[3] = {};
-};
-
-}
-
-COTERIE_DETAIL_CONSTEXPR expected<scenario_setup, script_error> parse_scenario_setup(
-    std::string_view text) {
-    scenario_setup setup;
-    detail::setup_reader numbers(setup);
-    const auto error = detail::for_each_line(
-        text, [&](std::span<const detail::script_word> words, std::size_t line) {
-            if (numbers.takes(words[0].text)) return numbers.read(words, line);
-            return detail::add_fault(setup.faults, words, line, nullptr);
-        });
-    if (error) return unexpected(*error);
-    return setup;
-}
-
-}
-
-// <coterie/sim/shrink.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct shrink_options {
-
-    std::uint64_t max_runs = 1'000;
-
-    trace::node_id min_nodes = 1;
-
-    std::uint64_t min_operations = 0;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-};
-
-struct shrunk_failure {
-    scenario_setup setup;
-    scenario_result result;
-
-    std::uint64_t runs = 0;
-
-    bool is_minimal = false;
-};
-
-template <scenario S>
-[[nodiscard]] shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
-                                    const shrink_options& options = {});
-
-namespace detail {
-
-template <class S>
-class shrinker {
-public:
-    shrinker(const S& s, shrunk_failure& best, const shrink_options& options)
-        : scenario_(s), best_(best), options_(options), way_(best.result) {}
-
-    void run() {
-        bool better = true;
-        while (better && !is_spent()) {
-            better = drop_faults();
-            better |= lower_nodes();
-            better |= lower_operations();
-            for (std::size_t i = 0; i < best_.setup.faults.faults.size(); ++i)
-                better |= simplify(i);
-        }
-        best_.is_minimal = !is_spent();
-    }
-
-private:
-    using faults = std::vector<fault>;
-
-    [[nodiscard]] bool is_spent() const { return best_.runs >= options_.max_runs; }
-
-    bool accept(scenario_setup candidate) {
-        if (is_spent()) return false;
-        ++best_.runs;
-        scenario_result result = scenario_.run(candidate, nullptr);
-        if (!same_failure(result, way_)) return false;
-        best_.setup = std::move(candidate);
-        best_.result = std::move(result);
-        return true;
-    }
-
-    bool accept_faults(faults f) {
-        scenario_setup candidate = best_.setup;
-        candidate.faults.faults = std::move(f);
-        return accept(std::move(candidate));
-    }
-
-    bool drop_faults() {
-        bool better = false;
-        std::size_t parts = 1;
-        while (!best_.setup.faults.faults.empty() && !is_spent()) {
-            const std::size_t count = best_.setup.faults.faults.size();
-            parts = std::min(parts, count);
-            if (drop_one_of(parts)) {
-                better = true;
-                parts = std::max<std::size_t>(parts - 1, 1);
-            } else if (parts == count) {
-                break;
-            } else {
-                parts *= 2;
-            }
-        }
-        return better;
-    }
-
-    bool drop_one_of(std::size_t parts) {
-        const faults& all = best_.setup.faults.faults;
-        const std::size_t count = all.size();
-        for (std::size_t part = 0; part < parts; ++part) {
-            const auto begin = static_cast<std::ptrdiff_t>(part * count / parts);
-            const auto end = static_cast<std::ptrdiff_t>((part + 1) * count / parts);
-            faults rest(all.begin(), all.begin() + begin);
-            rest.insert(rest.end(), all.begin() + end, all.end());
-            if (accept_faults(std::move(rest))) return true;
-        }
-        return false;
-    }
-
-    template <class T, class TryValue>
-    static bool lower(T value, T low, TryValue try_value) {
-        bool better = false;
-        for (T step = value - low; step > T(0);) {
-            if (try_value(static_cast<T>(value - step))) {
-                better = true;
-                value = static_cast<T>(value - step);
-                step = value - low;
-            } else {
-                step = static_cast<T>(step / 2);
-            }
-        }
-        return better;
-    }
-
-    bool lower_nodes() {
-        if (best_.setup.nodes <= options_.min_nodes) return false;
-        return lower(best_.setup.nodes, options_.min_nodes, [&](trace::node_id nodes) {
-            scenario_setup candidate = best_.setup;
-            candidate.nodes = nodes;
-            return accept(std::move(candidate));
-        });
-    }
-
-    bool lower_operations() {
-        if (best_.setup.operations <= options_.min_operations) return false;
-        return lower(best_.setup.operations, options_.min_operations,
-                     [&](std::uint64_t operations) {
-                         scenario_setup candidate = best_.setup;
-                         candidate.operations = operations;
-                         return accept(std::move(candidate));
-                     });
-    }
-
-    template <class Change>
-    bool try_change(std::size_t i, Change change) {
-        faults candidate = best_.setup.faults.faults;
-        change(candidate[i]);
-        if (candidate[i] == best_.setup.faults.faults[i]) return false;
-        return accept_faults(std::move(candidate));
-    }
-
-    bool simplify(std::size_t i) {
-        bool better = round_time(i);
-        better |= drop_trouble(i, &link_change::loss);
-        better |= drop_trouble(i, &link_change::delay);
-        better |= drop_trouble(i, &link_change::duplicate);
-        better |= drop_trouble(i, &link_change::corrupt);
-        better |= drop_trouble(i, &link_change::bytes_per_second);
-        if (const auto amount = best_.setup.faults.faults[i].amount; amount.count() > 0) {
-            constexpr std::chrono::nanoseconds least = std::chrono::milliseconds(1);
-            const auto steps = amount / least;
-            better |= lower(steps, decltype(steps){1}, [&](auto n) {
-                return try_change(i, [&](fault& f) { f.amount = n * least; });
-            });
-        }
-        return better;
-    }
-
-    template <class Trouble>
-    bool drop_trouble(std::size_t i, Trouble link_change::* trouble) {
-        link_change rest = best_.setup.faults.faults[i].change;
-        (rest.*trouble).reset();
-        return rest != link_change{} && try_change(i, [&](fault& f) { f.change = rest; });
-    }
-
-    bool round_time(std::size_t i) {
-        const std::chrono::nanoseconds now = best_.setup.faults.faults[i].at;
-        for (const auto unit : {std::chrono::milliseconds(1'000), std::chrono::milliseconds(100)}) {
-            if (now % unit == std::chrono::nanoseconds(0)) return false;
-            for (const auto n : {now / unit, now / unit + 1})
-                if (try_change(i, [&](fault& f) { f.at = n * unit; })) return true;
-        }
-        return false;
-    }
-
-    const S& scenario_;
-    shrunk_failure& best_;
-    shrink_options options_;
-    scenario_result way_;
-};
-
-}
-
-template <scenario S>
-shrunk_failure shrink(const S& s, scenario_setup setup, scenario_result result,
-                      const shrink_options& options) {
-    COTERIE_ASSERT(!result.passed);
-    shrunk_failure best{std::move(setup), std::move(result), 0, false};
-    detail::shrinker(s, best, options).run();
-    return best;
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_TRACE)
-#include <cmath>
-
-// <coterie/trace/detail/label_space.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-struct point {
-    double x = 0;
-    double y = 0;
-};
-
-struct box {
-    double left, top, right, bottom;
-
-    static constexpr box around(point p, double half_width, double half_height) noexcept {
-        return {p.x - half_width, p.y - half_height, p.x + half_width, p.y + half_height};
-    }
-
-    [[nodiscard]] constexpr bool meets(const box& b) const noexcept {
-        return left < b.right && b.left < right && top < b.bottom && b.top < bottom;
-    }
-};
-
-struct segment {
-    point from, to;
-
-    [[nodiscard]] constexpr bool meets(const box& b) const noexcept {
-        double enters = 0, leaves = 1;
-        return cut(from.x, to.x - from.x, b.left, b.right, enters, leaves) &&
-               cut(from.y, to.y - from.y, b.top, b.bottom, enters, leaves);
-    }
-
-private:
-    static constexpr bool cut(double start, double delta, double low, double high, double& enters,
-                              double& leaves) noexcept {
-        if (delta == 0) return start > low && start < high;
-        const double a = (low - start) / delta, b = (high - start) / delta;
-        enters = std::max(enters, std::min(a, b));
-        leaves = std::min(leaves, std::max(a, b));
-        return enters < leaves;
-    }
-};
-
-class label_space {
-public:
-    explicit label_space(box bounds) : bounds_(bounds) {}
-
-    void add(const box& b) {
-        for (std::size_t s = strip(b.left); s <= strip(b.right); ++s) at(s).boxes.push_back(b);
-    }
-
-    void add(const segment& line) {
-        const auto [left, right] = std::minmax(line.from.x, line.to.x);
-        for (std::size_t s = strip(left); s <= strip(right); ++s) at(s).lines.push_back(line);
-    }
-
-    std::optional<box> take_best(std::span<const box> places, std::size_t most_lines) {
-        std::optional<box> best;
-        std::size_t fewest = most_lines + 1;
-        for (const box& b : places) {
-            if (!is_free(b)) continue;
-            const std::size_t lines = lines_behind(b);
-            if (lines >= fewest) continue;
-            fewest = lines;
-            best = b;
-        }
-        if (best.has_value()) add(*best);
-        return best;
-    }
-
-private:
-    static constexpr double strip_width = 256;
-
-    struct things {
-        std::vector<box> boxes;
-        std::vector<segment> lines;
-    };
-
-    static std::size_t strip(double x) noexcept {
-        return x <= 0 ? 0 : static_cast<std::size_t>(x / strip_width);
-    }
-
-    things& at(std::size_t s) {
-        if (strips_.size() <= s) strips_.resize(s + 1);
-        return strips_[s];
-    }
-
-    [[nodiscard]] bool is_free(const box& b) {
-        if (b.left < bounds_.left || b.right > bounds_.right || b.top < bounds_.top ||
-            b.bottom > bounds_.bottom)
-            return false;
-        for (std::size_t s = strip(b.left); s <= strip(b.right); ++s) {
-            const auto& boxes = at(s).boxes;
-            if (std::any_of(boxes.begin(), boxes.end(), [&b](const box& x) { return x.meets(b); }))
-                return false;
-        }
-        return true;
-    }
-
-    [[nodiscard]] std::size_t lines_behind(const box& b) {
-        const auto& lines = at(strip((b.left + b.right) / 2)).lines;
-        return static_cast<std::size_t>(std::count_if(
-            lines.begin(), lines.end(), [&b](const segment& l) { return l.meets(b); }));
-    }
-
-    box bounds_;
-    std::vector<things> strips_;
-};
-
-}
-
-// <coterie/trace/detail/svg_writer.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-struct svg_text {
-    std::string_view text;
-};
-
-class svg_writer {
-public:
-    explicit svg_writer(std::string& out) noexcept : out_(out) {}
-
-    template <class... Parts>
-    void operator()(const Parts&... parts) {
-        (put(parts), ...);
-    }
-
-private:
-    void put(std::string_view markup) { out_.append(markup); }
-    void put(svg_text words) { append_xml(out_, words.text); }
-    void put(std::uint64_t number) { coterie::detail::append_decimal(out_, number); }
-
-    void put(double x) {
-        const auto tenths = static_cast<std::uint64_t>(std::lround(std::abs(x) * 10));
-        if (x < 0 && tenths > 0) out_.push_back('-');
-        coterie::detail::append_decimal(out_, tenths / 10);
-        if (tenths % 10 == 0) return;
-        out_.push_back('.');
-        out_.push_back(static_cast<char>('0' + tenths % 10));
-    }
-
-    std::string& out_;
-};
-
-}
-
-// <coterie/trace/detail/time_text.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-constexpr void append_in_units(std::string& out, std::chrono::nanoseconds t, std::uint64_t unit,
-                               unsigned places) {
-    const auto count = static_cast<std::uint64_t>(t.count());
-    if (t.count() < 0) out.push_back('-');
-    const std::uint64_t size = t.count() < 0 ? -count : count;
-    coterie::detail::append_decimal(out, size / unit);
-    if (places > 0) out.push_back('.');
-    for (; places > 0; --places) {
-        unit /= 10;
-        out.push_back(static_cast<char>('0' + size / unit % 10));
-    }
-}
-
-constexpr void append_seconds(std::string& out, std::chrono::nanoseconds t, unsigned places) {
-    append_in_units(out, t, 1'000'000'000, places);
-}
-
-}
-
-// <coterie/trace/detail/time_axis.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-inline void append_time(std::string& out, std::chrono::nanoseconds t, std::chrono::nanoseconds like,
-                        std::int64_t step) {
-    struct unit {
-        std::int64_t size;
-        const char* name;
-    };
-    constexpr unit units[] = {
-        {1'000'000'000, " s"}, {1'000'000, " ms"}, {1000, " \xC2\xB5s"}, {1, " ns"}};
-    const unit* u = units;
-    while (u->size > 1 && like.count() < u->size && like.count() > -u->size) ++u;
-    unsigned places = 0;
-    for (std::int64_t least = u->size; least > 1 && step % least != 0; least /= 10) ++places;
-    append_in_units(out, t, static_cast<std::uint64_t>(u->size), places);
-    out.append(u->name);
-}
-
-struct axis_tick {
-    double x;
-    std::string label;
-};
-
-struct axis_skip {
-    double from;
-    double until;
-    std::chrono::nanoseconds length;
-};
-
-struct axis_width {
-    double least = 640;
-    double most = 4000;
-};
-
-class time_axis {
-public:
-
-    time_axis(std::vector<steady_time> times, std::chrono::nanoseconds usual, axis_width width)
-        : times_(std::move(times)) {
-        std::sort(times_.begin(), times_.end());
-        times_.erase(std::unique(times_.begin(), times_.end()), times_.end());
-        const auto gaps = static_cast<double>(times_.size() - 1);
-        longest_gap_ = std::max(shortest_skip, gaps > 0 ? width.least / gaps : 0);
-        scale_ = usual_length / std::max(1.0, static_cast<double>(usual.count()));
-        fit(width);
-        place();
-    }
-
-    [[nodiscard]] double x(steady_time t) const noexcept {
-        const auto after = std::upper_bound(times_.begin(), times_.end(), t);
-        if (after == times_.begin()) return 0;
-        const auto i = static_cast<std::size_t>(after - times_.begin()) - 1;
-        if (after == times_.end()) return xs_[i];
-        return xs_[i] + (xs_[i + 1] - xs_[i]) * (between(times_[i], t) / gap(i));
-    }
-
-    [[nodiscard]] double width() const noexcept { return xs_.back(); }
-
-    [[nodiscard]] double length(std::chrono::nanoseconds d) const noexcept {
-        return static_cast<double>(d.count()) * scale_;
-    }
-
-    [[nodiscard]] std::vector<axis_skip> skips() const {
-        std::vector<axis_skip> skips;
-        for (std::size_t i = 0; i + 1 < times_.size(); ++i) {
-            if (is_skip(i)) skips.push_back({xs_[i], xs_[i + 1], times_[i + 1] - times_[i]});
-        }
-        return skips;
-    }
-
-    [[nodiscard]] std::vector<axis_tick> ticks() const {
-        std::vector<axis_tick> ticks;
-        const std::int64_t step = round_step(tick_distance / scale_);
-        for (std::size_t start = 0; start < times_.size();) {
-            std::size_t end = start;
-            while (end + 1 < times_.size() && !is_skip(end)) ++end;
-            tick_stretch(ticks, times_[start], times_[end], step);
-            start = end + 1;
-        }
-        return ticks;
-    }
-
-private:
-    static constexpr double shortest_skip = 110;
-    static constexpr double usual_length = 56;
-    static constexpr double tick_distance = 90;
-    static constexpr double column = 6.6;
-
-    static double between(steady_time a, steady_time b) noexcept {
-        return static_cast<double>(b.time_since_epoch().count()) -
-               static_cast<double>(a.time_since_epoch().count());
-    }
-
-    [[nodiscard]] double gap(std::size_t i) const noexcept {
-        return between(times_[i], times_[i + 1]);
-    }
-    [[nodiscard]] bool is_skip(std::size_t i) const noexcept {
-        return gap(i) * scale_ > longest_gap_;
-    }
-
-    [[nodiscard]] double width_at(double scale) const noexcept {
-        double sum = 0;
-        for (std::size_t i = 0; i + 1 < times_.size(); ++i)
-            sum += std::min(longest_gap_, gap(i) * scale);
-        return sum;
-    }
-
-    void fit(axis_width bounds) noexcept {
-        const double usual = width_at(scale_);
-        const double target = std::clamp(usual, bounds.least, bounds.most);
-        if (usual == target || times_.size() == 1) return;
-        double low = scale_, high = scale_;
-        for (int i = 0; i < 64 && width_at(low) > target; ++i) low /= 2;
-        for (int i = 0; i < 64 && width_at(high) < target; ++i) high *= 2;
-        for (int i = 0; i < 40; ++i) {
-            scale_ = (low + high) / 2;
-            (width_at(scale_) < target ? low : high) = scale_;
-        }
-    }
-
-    void place() {
-        xs_.assign(times_.size(), 0);
-        for (std::size_t i = 0; i + 1 < times_.size(); ++i)
-            xs_[i + 1] = xs_[i] + std::min(longest_gap_, gap(i) * scale_);
-    }
-
-    static std::int64_t round_step(double least) noexcept {
-        constexpr std::int64_t longest = 1'000'000'000'000'000'000;
-        std::int64_t step = 1;
-        while (static_cast<double>(step) < least && step < longest) step = coarser(step);
-        return step;
-    }
-
-    static int first_digit(std::int64_t step) noexcept {
-        while (step >= 10) step /= 10;
-        return static_cast<int>(step);
-    }
-    static std::int64_t coarser(std::int64_t step) noexcept {
-        return first_digit(step) == 2 ? step / 2 * 5 : step * 2;
-    }
-    static std::int64_t finer(std::int64_t step) noexcept {
-        return first_digit(step) == 5 ? step / 5 * 2 : step / 2;
-    }
-
-    static std::int64_t first_multiple(steady_time t, std::int64_t step) noexcept {
-        const std::int64_t count = t.time_since_epoch().count();
-        const std::int64_t rest = count % step;
-        if (rest <= 0) return count - rest;
-        const std::int64_t up = step - rest;
-        return count > steady_time::max().time_since_epoch().count() - up ? count : count + up;
-    }
-
-    void tick_stretch(std::vector<axis_tick>& ticks, steady_time from, steady_time until,
-                      std::int64_t step) const {
-        const std::int64_t last = until.time_since_epoch().count();
-        while (step > 1 && first_multiple(from, step) > last) step = finer(step);
-        for (std::int64_t t = first_multiple(from, step); t <= last;) {
-            add_tick(ticks, std::chrono::nanoseconds(t), step);
-            const auto left = static_cast<std::uint64_t>(last) - static_cast<std::uint64_t>(t);
-            if (left < static_cast<std::uint64_t>(step)) break;
-            t += step;
-        }
-    }
-
-    void add_tick(std::vector<axis_tick>& ticks, std::chrono::nanoseconds t,
-                  std::int64_t step) const {
-        axis_tick tick{x(steady_time(t)), {}};
-        append_time(tick.label, t, times_.back().time_since_epoch(), step);
-        const auto columns_of = [](const axis_tick& a) {
-            return static_cast<double>(columns(std::string_view(a.label)));
-        };
-        if (!ticks.empty()) {
-            const double half = (columns_of(ticks.back()) + columns_of(tick)) / 2 + 1;
-            if (tick.x - ticks.back().x < half * column) return;
-        }
-        ticks.push_back(std::move(tick));
-    }
-
-    std::vector<steady_time> times_;
-    std::vector<double> xs_;
-    double longest_gap_ = 0;
-    double scale_ = 0;
-};
-
-}
-
-// <coterie/trace/trace_clocks.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-class trace_sends {
-public:
-
-    static constexpr std::size_t none = ~std::size_t{0};
-
-    explicit trace_sends(const trace& t) {
-        for (std::size_t i = 0; i < t.size(); ++i) {
-            if (t[i].kind == trace_kind::send) sends_.emplace_back(t[i].message, i);
-        }
-        std::sort(sends_.begin(), sends_.end());
-    }
-
-    [[nodiscard]] std::size_t find(message_number message) const noexcept {
-        const auto at =
-            std::lower_bound(sends_.begin(), sends_.end(), std::pair(message, std::size_t{0}));
-        return at == sends_.end() || at->first != message ? none : at->second;
-    }
-
-private:
-    std::vector<std::pair<message_number, std::size_t>> sends_;
-};
-
-class trace_clocks {
-public:
-    explicit trace_clocks(const trace& t);
-
-    [[nodiscard]] std::uint32_t counter(std::size_t event, node_id n) const noexcept {
-        const place& p = places_[event];
-        return n == p.node ? p.count : rows_[p.row * nodes_ + n];
-    }
-
-    [[nodiscard]] bool is_local(std::size_t event) const noexcept {
-        return places_[event].is_local;
-    }
-
-    [[nodiscard]] bool happened_before(std::size_t a, std::size_t b) const noexcept {
-        const place& p = places_[a];
-        return a != b && p.is_local && counter(b, p.node) >= p.count;
-    }
-
-    [[nodiscard]] std::partial_ordering compare(std::size_t a, std::size_t b) const noexcept {
-        if (a == b) return std::partial_ordering::equivalent;
-        if (happened_before(a, b)) return std::partial_ordering::less;
-        if (happened_before(b, a)) return std::partial_ordering::greater;
-        return std::partial_ordering::unordered;
-    }
-
-private:
-
-    struct place {
-        node_id node = no_node;
-        std::uint32_t count = 0;
-        std::uint32_t row = 0;
-        bool is_local = false;
-    };
-
-    [[nodiscard]] std::uint32_t merged_row(const place& own, std::size_t with);
-
-    std::size_t nodes_;
-    std::vector<place> places_;
-    std::vector<std::uint32_t> rows_;
-};
-
-inline trace_clocks::trace_clocks(const trace& t) : nodes_(t.nodes()), rows_(nodes_) {
-    const trace_sends sends(t);
-    std::vector<place> now(nodes_);
-    for (node_id n = 0; n < nodes_; ++n) now[n] = {.node = n, .is_local = true};
-    places_.reserve(t.size());
-    for (std::size_t i = 0; i < t.size(); ++i) {
-        const trace_event e = t[i];
-        const std::size_t send =
-            is_of_message(e.kind) && e.kind != trace_kind::send ? sends.find(e.message) : i;
-        const bool follows = send < i;
-        if (e.node == no_node || e.kind == trace_kind::lose) {
-            places_.push_back(follows ? places_[send] : place{});
-            places_.back().is_local = false;
-            continue;
-        }
-        place& p = now[e.node];
-        ++p.count;
-        if (follows) p.row = merged_row(p, send);
-        places_.push_back(p);
-    }
-}
-
-inline std::uint32_t trace_clocks::merged_row(const place& own, std::size_t with) {
-    const std::size_t start = rows_.size();
-    rows_.resize(start + nodes_);
-    for (node_id n = 0; n < nodes_; ++n)
-        rows_[start + n] = std::max(rows_[own.row * nodes_ + n], counter(with, n));
-    return static_cast<std::uint32_t>(start / nodes_);
-}
-
-}
-
-// <coterie/trace/trace_window.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-struct trace_window {
-    steady_time from = steady_time::min();
-    steady_time until = steady_time::max();
-
-    std::vector<node_id> nodes = {};
-
-    [[nodiscard]] bool shows(node_id n) const noexcept {
-        return nodes.empty() || std::find(nodes.begin(), nodes.end(), n) != nodes.end();
-    }
-
-    [[nodiscard]] bool shows(const trace_event& e) const noexcept {
-        return e.at >= from && e.at <= until && (e.node == no_node || shows(e.node));
-    }
-};
-
-}
-
-// <coterie/trace/diagram_layout.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-struct diagram_options {
-
-    std::string title = {};
-    trace_window part = {};
-
-    std::size_t max_events = 2000;
-
-    double max_width = 10'000;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-};
-
-namespace detail {
-
-inline constexpr double letter = 6.2;
-
-inline double text_width(std::string_view text) {
-    return static_cast<double>(columns(text)) * letter;
-}
-
-class diagram_choice {
-public:
-    diagram_choice(const trace& t, const trace_window& part, std::size_t most)
-        : lane_of_(t.nodes(), none) {
-        for (node_id n = 0; n < t.nodes(); ++n) {
-            if (!part.shows(n)) continue;
-            lane_of_[n] = lanes.size();
-            lanes.push_back(n);
-        }
-        std::size_t ordinary = 0;
-        for (std::size_t i = 0; i < t.size(); ++i) {
-            if (!part.shows(t[i])) continue;
-            events.push_back(i);
-            if (is_ordinary(t[i].kind)) ++ordinary;
-        }
-        in_part = events.size();
-        if (in_part > most) thin_out(t, ordinary, most);
-    }
-
-    [[nodiscard]] bool has_lane(node_id n) const noexcept {
-        return n < lane_of_.size() && lane_of_[n] != none;
-    }
-
-    [[nodiscard]] std::size_t lane(node_id n) const noexcept { return lane_of_[n]; }
-
-    std::vector<node_id> lanes;
-    std::vector<std::size_t> events;
-    std::size_t in_part = 0;
-    std::uint64_t stride = 1;
-
-private:
-    static constexpr std::size_t none = ~std::size_t{0};
-
-    static bool is_ordinary(trace_kind kind) noexcept {
-        return is_of_message(kind) || kind == trace_kind::note;
-    }
-
-    void thin_out(const trace& t, std::size_t ordinary, std::size_t most) {
-        const std::size_t others = in_part - ordinary;
-        const std::size_t room = std::max(most / 4 + 1, most - std::min(most, others));
-        stride = (ordinary + room - 1) / room;
-        const auto goes = [&](std::size_t i) {
-            const trace_event e = t[i];
-            const std::uint64_t number = is_of_message(e.kind) ? e.message : i;
-            return is_ordinary(e.kind) && coterie::detail::mix64(number) % stride != 0;
-        };
-        events.erase(std::remove_if(events.begin(), events.end(), goes), events.end());
-    }
-
-    std::vector<std::size_t> lane_of_;
-};
-
-struct message_arrow {
-    enum class kind : std::uint8_t {
-        received,
-        copy,
-        lost,
-        open,
-        unsent
-    };
-
-    kind what;
-    std::size_t send;
-    std::size_t end;
-    point from, to;
-    bool to_itself = false;
-
-    [[nodiscard]] bool is(kind k) const noexcept { return what == k; }
-};
-
-struct division {
-    const network_state* state;
-    steady_time until;
-    double left, right;
-};
-
-class diagram_layout {
-public:
-    static constexpr double strip_top = 64, row_height = 24, right_margin = 24;
-
-    diagram_layout(const trace& t, const diagram_options& options)
-        : choice(t, options.part, options.max_events),
-          trace_(t),
-          part_(options.part),
-          sends_(t),
-          axis(times(), usual_latency(), widths(options.max_width)),
-          gap(choice.lanes.size() <= 6 ? 72 : 58),
-          left(left_margin()),
-          right(left + std::max(least_width, axis.width() + 2 * inset)) {
-        find_divisions();
-        has_world_row = std::any_of(choice.events.begin(), choice.events.end(),
-                                    [&t](std::size_t i) { return t[i].node == no_node; });
-        find_arrows();
-    }
-
-    [[nodiscard]] double x(steady_time t) const noexcept { return left + inset + axis.x(t); }
-    [[nodiscard]] double world_y() const noexcept {
-        return strip_top + (divisions.empty() ? 0 : row_height) + row_height / 2;
-    }
-    [[nodiscard]] double top() const noexcept {
-        return strip_top + (divisions.empty() ? 0 : row_height) + (has_world_row ? row_height : 0) +
-               8;
-    }
-    [[nodiscard]] double bottom() const noexcept {
-        return top() + gap * static_cast<double>(choice.lanes.size());
-    }
-    [[nodiscard]] double lane_y(std::size_t lane) const noexcept {
-        return top() + gap * (static_cast<double>(lane) + 0.5);
-    }
-
-    [[nodiscard]] point place(const trace_event& e) const noexcept {
-        return {x(e.at), e.node == no_node ? world_y() : lane_y(choice.lane(e.node))};
-    }
-
-    diagram_choice choice;
-
-private:
-    static constexpr double least_width = 700, inset = 18, stub = 24;
-
-    const trace& trace_;
-    const trace_window& part_;
-    trace_sends sends_;
-
-public:
-    time_axis axis;
-    double gap;
-    double left, right;
-    bool has_world_row = false;
-    std::vector<division> divisions;
-    std::vector<message_arrow> arrows;
-
-private:
-    [[nodiscard]] bool is_in_part(steady_time t) const noexcept {
-        return t >= part_.from && t <= part_.until;
-    }
-
-    [[nodiscard]] std::vector<steady_time> times() const {
-        std::vector<steady_time> times;
-        times.reserve(choice.events.size());
-        for (const std::size_t i : choice.events) times.push_back(trace_[i].at);
-        for (const network_state& s : trace_.network()) {
-            if (is_in_part(s.at)) times.push_back(s.at);
-        }
-        if (times.empty()) times.emplace_back();
-        return times;
-    }
-
-    [[nodiscard]] std::chrono::nanoseconds usual_latency() const {
-        std::vector<std::chrono::nanoseconds> all;
-        for (const std::size_t i : choice.events) {
-            const trace_event e = trace_[i];
-            const std::size_t send = e.kind == trace_kind::receive ? sends_.find(e.message) : i;
-            if (send < i && trace_[send].at < e.at) all.push_back(e.at - trace_[send].at);
-        }
-        if (all.empty()) return std::chrono::milliseconds(1);
-        const auto middle = all.begin() + static_cast<std::ptrdiff_t>(all.size() / 2);
-        std::nth_element(all.begin(), middle, all.end());
-        return *middle;
-    }
-
-    [[nodiscard]] axis_width widths(double whole) const {
-        const auto lanes = std::max<std::size_t>(1, choice.lanes.size());
-        const double needed =
-            static_cast<double>(choice.events.size()) / static_cast<double>(lanes) * 14;
-        constexpr double least = least_width - 2 * inset;
-        const double most = std::max(least, whole - left_margin() - 2 * inset - right_margin);
-        return {.least = std::min(most, std::max(least, std::min(needed, 5000.0))),
-                .most = std::min(most, std::clamp(needed * 2, 1200.0, 8000.0))};
-    }
-
-    [[nodiscard]] double left_margin() const {
-        double widest = 0;
-        for (const node_id n : choice.lanes)
-            widest = std::max(widest, text_width(clipped(trace_.name(n), 16)) * 1.3);
-        return 20 + widest + 14;
-    }
-
-    void find_divisions() {
-        const auto& states = trace_.network();
-        for (std::size_t i = 0; i < states.size(); ++i) {
-            const bool is_last = i + 1 == states.size();
-            const steady_time until = is_last ? steady_time::max() : states[i + 1].at;
-            const bool is_shown = until > part_.from && states[i].at <= part_.until;
-            const double from = x(states[i].at), to = is_last ? right : x(until);
-            if (!states[i].is_whole() && is_shown && from < to)
-                divisions.push_back({&states[i], until, from, to});
-        }
-    }
-
-    void find_arrows() {
-        std::vector<bool> has_end(trace_.size()), is_received(trace_.size());
-        for (const std::size_t i : choice.events) {
-            const trace_event e = trace_[i];
-            if (!is_of_message(e.kind) || e.kind == trace_kind::send) continue;
-            const std::size_t send = sends_.find(e.message);
-            const bool is_sent = send < i && part_.shows(trace_[send]);
-            if (is_sent) has_end[send] = true;
-            if (!choice.has_lane(e.peer)) continue;
-            if (e.kind == trace_kind::lose) {
-                if (is_sent) add_lost(send, i);
-            } else if (is_sent) {
-                add_received(send, i, is_received[send]);
-                is_received[send] = true;
-            } else {
-                add_unsent(i);
-            }
-        }
-        for (const std::size_t i : choice.events) {
-            const trace_event e = trace_[i];
-            if (e.kind == trace_kind::send && !has_end[i] && choice.has_lane(e.peer)) add_open(i);
-        }
-    }
-
-    void add_received(std::size_t send, std::size_t end, bool is_copy) {
-        using enum message_arrow::kind;
-        const trace_event e = trace_[end];
-        arrows.push_back({is_copy ? copy : received, send, end, place(trace_[send]), place(e),
-                          e.node == e.peer});
-    }
-
-    void add_lost(std::size_t send, std::size_t end) {
-        const trace_event s = trace_[send], e = trace_[end];
-        const point from = place(s);
-        const double goal = lane_y(choice.lane(e.peer));
-        const bool is_on_its_way = s.at < e.at && e.node != e.peer;
-        const point to =
-            is_on_its_way ? point{std::max(x(e.at), stub_end(s).x), goal - towards(s) * gap * 0.4}
-                          : stub_end(s);
-        arrows.push_back({message_arrow::kind::lost, send, end, from, to});
-    }
-
-    void add_open(std::size_t send) {
-        const trace_event s = trace_[send];
-        arrows.push_back({message_arrow::kind::open, send, send, place(s), stub_end(s)});
-    }
-
-    void add_unsent(std::size_t end) {
-        const trace_event e = trace_[end];
-        const point to = place(e);
-        const point from{2 * to.x - stub_end(e).x, stub_end(e).y};
-        arrows.push_back({message_arrow::kind::unsent, end, end, from, to});
-    }
-
-    [[nodiscard]] double towards(const trace_event& e) const noexcept {
-        return choice.lane(e.peer) > choice.lane(e.node) ? 1 : -1;
-    }
-
-    [[nodiscard]] point stub_end(const trace_event& e) const noexcept {
-        const point p = place(e);
-        const double lanes = std::max(1.0, std::abs(lane_y(choice.lane(e.peer)) - p.y) / gap);
-        const double part = std::min(0.88, 0.25 + 0.17 * lanes);
-        return {p.x + stub * 2 / (1 + lanes), p.y + towards(e) * gap * part};
-    }
-};
-
-}
-
-}
-
-// <coterie/trace/trace_text.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-void append_text(std::string& out, const trace& t, const trace_window& part = {});
-
-[[nodiscard]] inline std::string to_text(const trace& t, const trace_window& part = {}) {
-    std::string out;
-    append_text(out, t, part);
-    return out;
-}
-
-namespace detail {
-
-inline void append_deed(std::string& out, const trace_event& e) {
-    if (is_of_message(e.kind)) {
-        out.push_back('#');
-        coterie::detail::append_decimal(out, e.message);
-    } else if (e.kind != trace_kind::note) {
-        out.append(describe(e.kind));
-        if (!e.text.empty()) out.push_back(':');
-    }
-    if (e.text.empty()) return;
-    if (e.kind != trace_kind::note) out.push_back(' ');
-    append_printable(out, e.text);
-}
-
-constexpr unsigned places_for(steady_time t) noexcept {
-    const auto ns = t.time_since_epoch().count();
-    return ns % 1'000'000 == 0 ? 3 : ns % 1000 == 0 ? 6 : 9;
-}
-
-struct log_columns {
-    unsigned places = 3;
-    std::size_t time = 0;
-    std::size_t name = 0;
-    bool has_peers = false;
-
-    log_columns(const trace& t, const trace_window& part) {
-        std::string seconds;
-        for (const trace_event& e : t) {
-            if (!part.shows(e)) continue;
-            places = std::max(places, places_for(e.at));
-            seconds.clear();
-            append_seconds(seconds, e.at.time_since_epoch(), 0);
-            time = std::max(time, seconds.size());
-            if (e.node != no_node) name = std::max(name, columns(t.name(e.node)));
-            if (!is_of_message(e.kind)) continue;
-            has_peers = true;
-            name = std::max(name, columns(t.name(e.peer)));
-        }
-        time += 1 + places;
-    }
-};
-
-constexpr std::string_view arrow(trace_kind kind) noexcept {
-    if (kind == trace_kind::send) return " -> ";
-    if (kind == trace_kind::receive) return " <- ";
-    return kind == trace_kind::lose ? " -x " : "    ";
-}
-
-inline void append_line(std::string& out, const trace& t, const trace_event& e,
-                        const log_columns& widths) {
-    std::string seconds;
-    append_seconds(seconds, e.at.time_since_epoch(), widths.places);
-    out.append(2 + widths.time - std::min(widths.time, seconds.size()), ' ');
-    out.append(seconds).append(" s  ");
-    const std::size_t who = out.size();
-    if (e.node != no_node) append_printable(out, t.name(e.node));
-    pad_to(out, who, widths.name);
-    if (widths.has_peers) out.append(arrow(e.kind));
-    if (is_of_message(e.kind)) append_printable(out, t.name(e.peer));
-    pad_to(out, who, widths.has_peers ? 2 * widths.name + 4 : widths.name);
-    out.append("  ");
-    append_deed(out, e);
-    out.push_back('\n');
-}
-
-}
-
-inline void append_text(std::string& out, const trace& t, const trace_window& part) {
-    const detail::log_columns widths(t, part);
-    if (t.dropped() > 0) {
-        out.append("  (events before these, not kept: ");
-        coterie::detail::append_decimal(out, t.dropped());
-        out.append(")\n");
-    }
-    for (const trace_event& e : t) {
-        if (part.shows(e)) detail::append_line(out, t, e, widths);
-    }
-}
-
-}
-
-// <coterie/trace/detail/diagram_canvas.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-[[nodiscard]] inline std::string time_text(steady_time t) {
-    std::string text;
-    append_seconds(text, t.time_since_epoch(), places_for(t));
-    return text + " s";
-}
-
-[[nodiscard]] inline std::string duration_text(std::chrono::nanoseconds d) {
-    std::int64_t step = 1;
-    while (step <= d.count() / 100) step *= 10;
-    std::string text;
-    append_time(text, d, d, step);
-    return text;
-}
-
-struct diagram_canvas {
-    svg_writer svg;
-    const trace& source;
-    const diagram_options& options;
-    diagram_layout at;
-    label_space space;
-
-    diagram_canvas(std::string& out, const trace& t, const diagram_options& how)
-        : svg(out),
-          source(t),
-          options(how),
-          at(t, how),
-          space({at.left - 14, diagram_layout::strip_top, at.right + 4, at.bottom() + 6}) {}
-
-    [[nodiscard]] std::uint64_t color(node_id n) const noexcept { return at.choice.lane(n) % 12; }
-
-    [[nodiscard]] std::string deed_text(std::size_t event) const {
-        std::string text;
-        append_deed(text, source[event]);
-        return text;
-    }
-
-    void draw_cross(std::string_view kind, point p, double r) {
-        svg("<path class=\"", kind, "\" d=\"M", p.x - r, " ", p.y - r, "L", p.x + r, " ", p.y + r,
-            "M", p.x - r, " ", p.y + r, "L", p.x + r, " ", p.y - r, "\"/>");
-    }
-
-    static constexpr double label_height = 13;
-
-    void write_label(const box& b, std::string_view style, std::string_view text) {
-        svg("<text class=\"l ", style, "\" x=\"", b.left, "\" y=\"", b.bottom - 3, "\">",
-            svg_text(text), "</text>\n");
-    }
-
-    [[nodiscard]] std::array<box, 4> places_beside(point p, double width) const {
-        const bool is_on_lane = p.y > at.top();
-        const double above = is_on_lane ? -14 : 0, below = is_on_lane ? 14 : 0;
-        const double away = is_on_lane ? 4 : 10;
-        std::array<box, 4> places{};
-        std::size_t i = 0;
-        for (const double y : {p.y + above, p.y + below}) {
-            for (const double left : {p.x + away, p.x - away - width})
-                places[i++] = {left, y - label_height / 2, left + width, y + label_height / 2};
-        }
-        return places;
-    }
-};
-
-}
-
-// <coterie/trace/detail/diagram_arrows.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-inline void draw_head(diagram_canvas& canvas, point tip, point d) {
-    constexpr double length = 8, half = 3.2;
-    const point base{tip.x - d.x * length, tip.y - d.y * length};
-    canvas.svg("<path class=\"a\" d=\"M", tip.x, " ", tip.y, "L", base.x - d.y * half, " ",
-               base.y + d.x * half, "L", base.x + d.y * half, " ", base.y - d.x * half, "Z\"/>");
-}
-
-class diagram_arrows {
-public:
-    explicit diagram_arrows(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
-
-    void draw() {
-        for (const message_arrow& a : canvas_.at.arrows) draw_arrow(a);
-    }
-
-    void draw_labels() {
-        if (canvas_.at.arrows.size() > 120) return;
-        const std::size_t most_lines = canvas_.at.arrows.size() > 60 ? 1 : 2;
-        for (const message_arrow& a : canvas_.at.arrows) {
-            const std::string text = clipped(canvas_.source[a.send].text, 22);
-            if (text.empty() || a.is(message_arrow::kind::copy)) continue;
-            const auto best = canvas_.space.take_best(places_on(a, text_width(text)), most_lines);
-            if (best.has_value()) canvas_.write_label(*best, "lm", text);
-        }
-    }
-
-private:
-    void draw_arrow(const message_arrow& a) {
-        const point d = direction(a);
-        const bool has_head = !a.is(message_arrow::kind::lost) && !a.is(message_arrow::kind::open);
-        const double short_of = has_head ? 9 : 0;
-        const point tip{a.to.x - d.x * 3, a.to.y - d.y * 3};
-        const point end{a.to.x - d.x * short_of, a.to.y - d.y * short_of};
-        canvas_.svg("<g class=\"m c", canvas_.color(sender(a)), kind_class(a.what), "\">");
-        write_title(a);
-        for (const std::string_view kind : {"hit", ""}) {
-            canvas_.svg("<path", kind.empty() ? "" : " class=\"hit\"", " d=\"M", a.from.x, " ",
-                        a.from.y);
-            if (a.to_itself) {
-                const double high = a.from.y - canvas_.at.gap * 0.5;
-                canvas_.svg("C", a.from.x - 4, " ", high, " ", a.to.x + 4, " ", high, " ");
-            } else {
-                canvas_.svg("L");
-            }
-            canvas_.svg(end.x, " ", end.y, "\"/>");
-        }
-        if (has_head) draw_head(canvas_, tip, d);
-        if (a.is(message_arrow::kind::lost)) {
-            canvas_.draw_cross("x", a.to, 4);
-            canvas_.space.add(box::around(a.to, 5, 5));
-        }
-        canvas_.svg("</g>\n");
-        if (!a.to_itself) canvas_.space.add(segment{a.from, a.to});
-    }
-
-    static std::string_view kind_class(message_arrow::kind k) noexcept {
-        switch (k) {
-            case message_arrow::kind::copy: return " copy";
-            case message_arrow::kind::lost: return " lost";
-            case message_arrow::kind::open:
-            case message_arrow::kind::unsent: return " open";
-            case message_arrow::kind::received: break;
-        }
-        return "";
-    }
-
-    [[nodiscard]] node_id sender(const message_arrow& a) const {
-        const trace_event e = canvas_.source[a.send];
-        return e.kind == trace_kind::send ? e.node : e.peer;
-    }
-    [[nodiscard]] node_id receiver(const message_arrow& a) const {
-        const trace_event e = canvas_.source[a.send];
-        return e.kind == trace_kind::send ? e.peer : e.node;
-    }
-
-    void write_title(const message_arrow& a) {
-        using enum message_arrow::kind;
-        const trace_event s = canvas_.source[a.send], e = canvas_.source[a.end];
-        canvas_.svg("<title>", svg_text(canvas_.source.name(sender(a))), " \xE2\x86\x92 ",
-                    svg_text(canvas_.source.name(receiver(a))), "  ",
-                    svg_text(canvas_.deed_text(a.send)), "\n");
-        if (!a.is(unsent)) canvas_.svg("sent at ", svg_text(time_text(s.at)));
-        if (a.is(open)) canvas_.svg(", still in flight at the end");
-        if (a.is(unsent)) canvas_.svg("received at ", svg_text(time_text(e.at)), ", sent before");
-        if (a.is(lost)) canvas_.svg(", lost at ", svg_text(time_text(e.at)));
-        if (a.is(received) || a.is(copy))
-            canvas_.svg(a.is(copy) ? ", once more received at " : ", received at ",
-                        svg_text(time_text(e.at)), " after ", svg_text(duration_text(e.at - s.at)));
-        canvas_.svg("</title>");
-    }
-
-    static point direction(const message_arrow& a) noexcept {
-        if (a.to_itself) return {0, 1};
-        const double dx = a.to.x - a.from.x, dy = a.to.y - a.from.y;
-        const double length = std::max(1.0, std::sqrt(dx * dx + dy * dy));
-        return {dx / length, dy / length};
-    }
-
-    static std::array<box, 9> places_on(const message_arrow& a, double width) {
-        std::array<box, 9> places{};
-        std::size_t i = 0;
-        for (const double t : {0.5, 0.42, 0.58, 0.34, 0.66, 0.27, 0.73, 0.2, 0.8}) {
-            const point p{a.from.x + (a.to.x - a.from.x) * t, a.from.y + (a.to.y - a.from.y) * t};
-            places[i++] = box::around(p, width / 2, diagram_canvas::label_height / 2);
-        }
-        return places;
-    }
-
-    diagram_canvas& canvas_;
-};
-
-}
-
-// <coterie/trace/detail/diagram_divisions.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-class diagram_divisions {
-public:
-    explicit diagram_divisions(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
-
-    void draw() {
-        for (const division& d : canvas_.at.divisions) {
-            canvas_.svg("<g><title>", svg_text(division_text(*d.state)), "\nfrom ",
-                        svg_text(time_text(d.state->at)));
-            if (d.until != steady_time::max()) canvas_.svg(" until ", svg_text(time_text(d.until)));
-            canvas_.svg("</title>\n");
-            draw_groups(d);
-            draw_bar(d);
-            canvas_.svg("</g>\n");
-        }
-    }
-
-private:
-
-    [[nodiscard]] std::vector<std::uint32_t> groups(const network_state& s) const {
-        std::vector<std::uint32_t> groups;
-        for (const node_id n : canvas_.at.choice.lanes) {
-            if (std::find(groups.begin(), groups.end(), s.group(n)) == groups.end())
-                groups.push_back(s.group(n));
-        }
-        return groups;
-    }
-
-    [[nodiscard]] std::string division_text(const network_state& s) const {
-        std::string text;
-        const std::vector<std::uint32_t> all = groups(s);
-        for (const std::uint32_t group : all) {
-            if (all.size() == 1) break;
-            if (!text.empty()) text.append(" |");
-            for (const node_id n : canvas_.at.choice.lanes) {
-                if (s.group(n) != group) continue;
-                if (!text.empty()) text.push_back(' ');
-                text.append(canvas_.source.name(n));
-            }
-        }
-        for (const blocked_link& l : s.blocked) {
-            text.append(text.empty() ? "not " : ", not ").append(canvas_.source.name(l.from));
-            text.append(" \xE2\x86\x92 ").append(canvas_.source.name(l.to));
-        }
-        return text;
-    }
-
-    void draw_bar(const division& d) {
-        const double width = d.right - d.left, y = diagram_layout::strip_top;
-        canvas_.svg("<rect class=\"bar\" x=\"", d.left, "\" y=\"", y, "\" width=\"", width,
-                    "\" height=\"18\" rx=\"4\"/>");
-        const auto room = static_cast<std::size_t>(std::max(0.0, (width - 10) / letter));
-        if (room >= 5)
-            canvas_.svg("<text class=\"barl\" x=\"", d.left + 6, "\" y=\"", y + 13, "\">",
-                        svg_text(clipped(division_text(*d.state), room)), "</text>");
-        canvas_.svg("\n");
-    }
-
-    void draw_groups(const division& d) {
-        const auto& lanes = canvas_.at.choice.lanes;
-        const auto group = [&](std::size_t lane) { return d.state->group(lanes[lane]); };
-        const std::vector<std::uint32_t> all = groups(*d.state);
-        for (std::size_t first = 0, next = 0; first < lanes.size(); first = next) {
-            while (next < lanes.size() && group(next) == group(first)) ++next;
-            const auto number = std::find(all.begin(), all.end(), group(first)) - all.begin();
-            if (all.size() > 1)
-                draw_band(d, static_cast<std::uint64_t>(number) % 4,
-                          canvas_.at.lane_y(first) - canvas_.at.gap / 2,
-                          canvas_.at.gap * static_cast<double>(next - first));
-            if (next < lanes.size())
-                draw_wall(d, "wall", canvas_.at.lane_y(next) - canvas_.at.gap / 2);
-        }
-        for (std::size_t lane = 0; lane + 1 < lanes.size(); ++lane) {
-            if (group(lane) == group(lane + 1) && is_crossed(d, lane))
-                draw_wall(d, "half", canvas_.at.lane_y(lane) + canvas_.at.gap / 2);
-        }
-    }
-
-    [[nodiscard]] bool is_crossed(const division& d, std::size_t lane) const {
-        return std::any_of(
-            d.state->blocked.begin(), d.state->blocked.end(), [&](const blocked_link& l) {
-                if (!canvas_.at.choice.has_lane(l.from) || !canvas_.at.choice.has_lane(l.to))
-                    return false;
-                const auto [a, b] =
-                    std::minmax({canvas_.at.choice.lane(l.from), canvas_.at.choice.lane(l.to)});
-                return a <= lane && lane < b;
-            });
-    }
-
-    void draw_band(const division& d, std::uint64_t tint, double y, double height) {
-        canvas_.svg("<rect class=\"g", tint, "\" x=\"", d.left, "\" y=\"", y, "\" width=\"",
-                    d.right - d.left, "\" height=\"", height, "\"/>\n");
-    }
-    void draw_wall(const division& d, std::string_view kind, double y) {
-        canvas_.svg("<rect class=\"", kind, "\" x=\"", d.left, "\" y=\"", y - 2.5, "\" width=\"",
-                    d.right - d.left, "\" height=\"5\" rx=\"2.5\"/>\n");
-    }
-
-    diagram_canvas& canvas_;
-};
-
-}
-
-// <coterie/trace/detail/diagram_lanes.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-enum class lane_state : std::uint8_t {
-    absent,
-    up,
-    down,
-    paused
-};
-
-constexpr lane_state after(trace_kind kind, lane_state before) noexcept {
-    switch (kind) {
-        case trace_kind::start:
-        case trace_kind::restart:
-        case trace_kind::resume: return lane_state::up;
-        case trace_kind::crash: return lane_state::down;
-        case trace_kind::pause: return lane_state::paused;
-        default: return before;
-    }
-}
-
-inline void draw_stretch(diagram_canvas& canvas, lane_state state, double from, double to,
-                         double y) {
-    if (state == lane_state::absent || from >= to) return;
-    const auto line = [&](std::string_view kind) {
-        canvas.svg("<path class=\"", kind, "\" d=\"M", from, " ", y, "H", to, "\"/>");
-    };
-    if (state == lane_state::paused) line("pause");
-    line(state == lane_state::down ? "down" : "lane");
-}
-
-class diagram_lanes {
-public:
-    explicit diagram_lanes(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
-
-    void draw() {
-        for (const node_id n : canvas_.at.choice.lanes) draw_lane(n);
-    }
-
-    void repeat_names() {
-        constexpr double distance = 1100;
-        for (const node_id n : canvas_.at.choice.lanes) {
-            const std::string name = clipped(canvas_.source.name(n), 16);
-            const double y = canvas_.at.lane_y(canvas_.at.choice.lane(n));
-            for (double x = canvas_.at.left + distance; x < canvas_.at.right - distance / 3;
-                 x += distance) {
-                const auto best =
-                    canvas_.space.take_best(canvas_.places_beside({x, y}, text_width(name)), 3);
-                if (!best.has_value()) continue;
-                canvas_.svg("<g class=\"c", canvas_.color(n), "\">");
-                canvas_.write_label(*best, "again", name);
-                canvas_.svg("</g>");
-            }
-        }
-    }
-
-private:
-    void draw_lane(node_id n) {
-        const double y = canvas_.at.lane_y(canvas_.at.choice.lane(n));
-        canvas_.svg("<g class=\"c", canvas_.color(n),
-                    "\"><text class=\"name\" text-anchor=\"end\" x=\"", canvas_.at.left, "\" y=\"",
-                    y + 4.5, "\">", svg_text(clipped(canvas_.source.name(n), 16)), "<title>",
-                    svg_text(canvas_.source.name(n)), "</title></text>");
-        lane_state state = first_state(n);
-        double since = canvas_.at.left + 8;
-        for (const trace_event& e : canvas_.source) {
-            if (e.at > canvas_.options.part.until) break;
-            if (e.node != n || after(e.kind, state) == state) continue;
-            const double x = std::max(since, canvas_.at.x(e.at));
-            if (e.at >= canvas_.options.part.from) {
-                draw_stretch(canvas_, state, since, x, y);
-                since = x;
-            }
-            state = after(e.kind, state);
-        }
-        draw_stretch(canvas_, state, since, canvas_.at.right, y);
-        canvas_.svg("</g>\n");
-        canvas_.space.add(segment{{canvas_.at.left, y}, {canvas_.at.right, y}});
-        const double start = canvas_.at.x(steady_time::min());
-        for (const axis_skip& s : canvas_.at.axis.skips())
-            canvas_.svg("<path class=\"gap\" d=\"M", start + s.from + 8, " ", y, "H",
-                        start + s.until - 8, "\"/>\n");
-    }
-
-    [[nodiscard]] lane_state first_state(node_id n) const {
-        for (const trace_event& e : canvas_.source) {
-            if (e.node == n && e.kind != trace_kind::lose)
-                return e.kind == trace_kind::start ? lane_state::absent : lane_state::up;
-        }
-        return lane_state::up;
-    }
-
-    diagram_canvas& canvas_;
-};
-
-}
-
-// <coterie/trace/detail/diagram_marks.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-inline void draw_sign(diagram_canvas& canvas, trace_kind kind, point p) {
-    const auto circle = [&](std::string_view style, double r) {
-        canvas.svg("<circle class=\"", style, "\" cx=\"", p.x, "\" cy=\"", p.y, "\" r=\"", r,
-                   "\"/>");
-    };
-    switch (kind) {
-        case trace_kind::start:
-        case trace_kind::restart: circle("up", 5); break;
-        case trace_kind::note: circle("note", 4.5); break;
-        case trace_kind::crash: canvas.draw_cross("dead", p, 6); break;
-        case trace_kind::pause: circle("dot", 3); break;
-        case trace_kind::fault:
-            canvas.svg("<path class=\"fault\" d=\"M", p.x - 6, " ", p.y, "L", p.x, " ", p.y - 6,
-                       "L", p.x + 6, " ", p.y, "L", p.x, " ", p.y + 6, "Z\"/>");
-            break;
-        default: circle("dot", 2.4); break;
-    }
-}
-
-class diagram_marks {
-public:
-    explicit diagram_marks(diagram_canvas& canvas) : canvas_(canvas), clocks_(canvas.source) {}
-
-    void draw() {
-        for (std::size_t n = 0; n < canvas_.at.choice.events.size(); ++n) draw_mark(n);
-    }
-
-    void draw_labels() {
-        for (const std::size_t i : canvas_.at.choice.events) label_mark(i);
-    }
-
-private:
-    static bool has_mark(const trace_event& e) noexcept {
-        return e.kind != trace_kind::lose && e.kind != trace_kind::resume;
-    }
-
-    void draw_mark(std::size_t n) {
-        const std::size_t event = canvas_.at.choice.events[n];
-        const trace_event e = canvas_.source[event];
-        if (!has_mark(e)) return;
-        const point p = canvas_.at.place(e);
-        if (e.node == no_node) {
-            canvas_.svg("<path class=\"when\" d=\"M", p.x, " ", p.y, "V", canvas_.at.bottom(),
-                        "\"/>");
-            canvas_.svg("<g>");
-        } else {
-            canvas_.svg("<g class=\"c", canvas_.color(e.node), "\">");
-        }
-        canvas_.svg("<title>");
-        write_title(event);
-        write_hidden(n);
-        canvas_.svg("</title>");
-        draw_sign(canvas_, e.kind, p);
-        canvas_.svg("</g>\n");
-        const double r = is_of_message(e.kind) ? 3 : 7;
-        canvas_.space.add(box::around(p, r, r));
-    }
-
-    void write_title(std::size_t event) {
-        const trace_event e = canvas_.source[event];
-        canvas_.svg(svg_text(time_text(e.at)), "  ");
-        if (e.node != no_node) canvas_.svg(svg_text(canvas_.source.name(e.node)), " ");
-        write_deed(event);
-        if (clocks_.is_local(event)) {
-            canvas_.svg("\nclock");
-            for (node_id n = 0; n < canvas_.source.nodes(); ++n) {
-                const std::uint64_t count = clocks_.counter(event, n);
-                if (count > 0) canvas_.svg(" ", svg_text(canvas_.source.name(n)), ":", count);
-            }
-        }
-    }
-
-    void write_deed(std::size_t event) {
-        const trace_event e = canvas_.source[event];
-        if (is_of_message(e.kind))
-            canvas_.svg(e.kind == trace_kind::receive ? "from " : "to ",
-                        svg_text(canvas_.source.name(e.peer)), " ");
-        canvas_.svg(svg_text(canvas_.deed_text(event)));
-    }
-
-    void write_hidden(std::size_t n) {
-        const auto& events = canvas_.at.choice.events;
-        const trace_event top = canvas_.source[events[n]];
-        const auto is_now = [&](std::size_t i) { return canvas_.source[events[i]].at == top.at; };
-        const auto is_here = [&](std::size_t i) {
-            const trace_event e = canvas_.source[events[i]];
-            return e.node == top.node && has_mark(e);
-        };
-        for (std::size_t i = n + 1; i < events.size() && is_now(i); ++i)
-            if (is_here(i)) return;
-        for (std::size_t i = n; i > 0 && is_now(i - 1); --i) {
-            if (!is_here(i - 1)) continue;
-            canvas_.svg("\nbefore it, at the same time: ");
-            write_deed(events[i - 1]);
-        }
-    }
-
-    void label_mark(std::size_t event) {
-        const trace_event e = canvas_.source[event];
-        if (is_of_message(e.kind) || e.kind == trace_kind::start || e.kind == trace_kind::resume ||
-            is_division(e))
-            return;
-        const bool is_fault = e.kind == trace_kind::fault;
-        const std::string text = clipped(is_fault ? e.text : canvas_.deed_text(event), 30);
-        const point p = canvas_.at.place(e);
-        const auto best = canvas_.space.take_best(canvas_.places_beside(p, text_width(text)), 2);
-        if (!best.has_value()) return;
-        std::string style = is_fault || e.kind == trace_kind::crash ? "lf" : "lm";
-        canvas_.write_label(*best, style, text);
-    }
-
-    [[nodiscard]] bool is_division(const trace_event& e) const {
-        return e.node == no_node &&
-               std::any_of(canvas_.at.divisions.begin(), canvas_.at.divisions.end(),
-                           [&e](const division& d) { return d.state->at == e.at; });
-    }
-
-    diagram_canvas& canvas_;
-    trace_clocks clocks_;
-};
-
-}
-
-// <coterie/trace/detail/diagram_legend.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace::detail {
-
-class diagram_legend {
-public:
-    explicit diagram_legend(diagram_canvas& canvas) noexcept : canvas_(canvas) {}
-
-    [[nodiscard]] double bottom() const {
-        return top() + 20 * for_each_item([](const legend_item&, point) {}) + 8;
-    }
-
-    void draw() {
-        for_each_item([this](const legend_item& item, point p) {
-            (this->*item.draw)(p);
-            canvas_.svg("<text class=\"dim\" x=\"", p.x + 18, "\" y=\"", p.y + 4, "\">", item.name,
-                        "</text>\n");
-        });
-    }
-
-private:
-    struct legend_item {
-        std::string_view name;
-        bool occurs;
-        void (diagram_legend::*draw)(point p);
-    };
-
-    [[nodiscard]] double top() const noexcept {
-        return canvas_.at.bottom() + (canvas_.at.axis.skips().empty() ? 52 : 68);
-    }
-
-    template <class Use>
-    double for_each_item(Use use) const {
-        point p{36, top()};
-        double rows = 0;
-        for (const legend_item& item : items()) {
-            if (!item.occurs) continue;
-            const double width = 52 + text_width(item.name);
-            if (rows == 0) rows = 1;
-            if (p.x + width > canvas_.at.right && p.x > 36) {
-                p = {36, p.y + 20};
-                ++rows;
-            }
-            use(item, p);
-            p.x += width;
-        }
-        return rows;
-    }
-
-    [[nodiscard]] std::array<legend_item, 11> items() const {
-        using enum message_arrow::kind;
-        const bool has_starts = has_event(trace_kind::start) || has_event(trace_kind::restart);
-        return {
-            {{"message", has_arrow(received), &diagram_legend::legend_message},
-             {"second copy", has_arrow(copy), &diagram_legend::legend_copy},
-             {"lost", has_arrow(lost), &diagram_legend::legend_lost},
-             {"not seen to its end", has_arrow(open) || has_arrow(unsent),
-              &diagram_legend::legend_open},
-             {"start", has_starts, &diagram_legend::legend_sign<trace_kind::start>},
-             {"crash", has_event(trace_kind::crash),
-              &diagram_legend::legend_sign<trace_kind::crash>},
-             {"paused", has_event(trace_kind::pause), &diagram_legend::legend_pause},
-             {"note", has_event(trace_kind::note), &diagram_legend::legend_sign<trace_kind::note>},
-             {"fault", has_event(trace_kind::fault),
-              &diagram_legend::legend_sign<trace_kind::fault>},
-             {"partition", !canvas_.at.divisions.empty(), &diagram_legend::legend_wall},
-             {"nothing happens", !canvas_.at.axis.skips().empty(), &diagram_legend::legend_skip}}};
-    }
-
-    [[nodiscard]] bool has_arrow(message_arrow::kind k) const {
-        return std::any_of(canvas_.at.arrows.begin(), canvas_.at.arrows.end(),
-                           [k](const message_arrow& a) { return a.is(k); });
-    }
-    [[nodiscard]] bool has_event(trace_kind k) const {
-        return std::any_of(canvas_.at.choice.events.begin(), canvas_.at.choice.events.end(),
-                           [this, k](std::size_t i) { return canvas_.source[i].kind == k; });
-    }
-
-    void legend_line(std::string_view kind, point p) {
-        canvas_.svg("<path class=\"", kind, "\" d=\"M", p.x - 12, " ", p.y, "H", p.x + 6, "\"/>");
-    }
-    void legend_arrow(std::string_view kind, point p) {
-        canvas_.svg("<g class=\"m c0", kind, "\">");
-        legend_line("", p);
-        draw_head(canvas_, {p.x + 12, p.y}, {1, 0});
-        canvas_.svg("</g>");
-    }
-    void legend_message(point p) { legend_arrow("", p); }
-    void legend_copy(point p) { legend_arrow(" copy", p); }
-    void legend_open(point p) { legend_arrow(" open", p); }
-    void legend_lost(point p) {
-        canvas_.svg("<g class=\"m c0 lost\">");
-        legend_line("", p);
-        canvas_.draw_cross("x", {p.x + 8, p.y}, 4);
-        canvas_.svg("</g>");
-    }
-    template <trace_kind Kind>
-    void legend_sign(point p) {
-        canvas_.svg("<g class=\"c0\">");
-        draw_sign(canvas_, Kind, p);
-        canvas_.svg("</g>");
-    }
-    void legend_pause(point p) { draw_stretch(canvas_, lane_state::paused, p.x - 8, p.x + 8, p.y); }
-    void legend_wall(point p) {
-        canvas_.svg("<rect class=\"wall\" x=\"", p.x - 12, "\" y=\"", p.y - 2.5,
-                    "\" width=\"24\" height=\"5\" rx=\"2.5\"/>");
-    }
-    void legend_skip(point p) {
-        canvas_.svg("<rect class=\"skip\" x=\"", p.x - 10, "\" y=\"", p.y - 7,
-                    "\" width=\"20\" height=\"14\" rx=\"3\"/>");
-    }
-
-    diagram_canvas& canvas_;
-};
-
-}
-
-// <coterie/trace/space_time_diagram.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::trace {
-
-void append_svg(std::string& out, const trace& t, const diagram_options& options = {});
-
-[[nodiscard]] inline std::string to_svg(const trace& t, const diagram_options& options = {}) {
-    std::string out;
-    append_svg(out, t, options);
-    return out;
-}
-
-namespace detail {
-
-inline constexpr std::string_view diagram_style = R"(<style>
-svg{font:11px system-ui,-apple-system,"Segoe UI",Helvetica,Arial,sans-serif;fill:#1f2328}
-.bg{fill:#fff}.dim{fill:#59636e}.grid{stroke:#d8dee4}.h{font-size:16px;font-weight:600}
-.name{font-size:13px;font-weight:600;fill:currentColor}
-.lane{stroke:#8c959f;stroke-width:2}.down{stroke:#cf222e;stroke-width:1.5;stroke-dasharray:1 6;stroke-linecap:round}
-.pause{stroke:#bf8700;stroke-width:9;stroke-linecap:round;opacity:.4}
-.skip{fill:#6e7781;opacity:.08}.gap{stroke:#fff;stroke-width:4;stroke-dasharray:3 4}
-.m{fill:none;stroke:currentColor;stroke-width:1.4}.m .a{fill:currentColor;stroke:none}
-.copy{stroke-dasharray:5 3}.open{stroke-dasharray:1.5 3;opacity:.7}.lost{opacity:.75}
-.x{stroke:#cf222e;stroke-width:2;stroke-dasharray:none;stroke-linecap:round}.hit{stroke:#000;stroke-width:9;opacity:0}
-.m:hover{stroke-width:3}.dot{fill:currentColor}.note{fill:#fff;stroke:currentColor;stroke-width:2}
-.up{fill:#fff;stroke:#1a7f37;stroke-width:2}.dead{fill:none;stroke:#cf222e;stroke-width:2.5;stroke-linecap:round}
-.fault{fill:#bc4c00}.when{stroke:#bc4c00;stroke-dasharray:2 4;opacity:.6}
-.l{paint-order:stroke;stroke:#fff;stroke-width:3.5px;stroke-linejoin:round}.lm{fill:#424a53}.lf{fill:#953800}.again{fill:currentColor;font-weight:600}
-.bar{fill:#cf222e;fill-opacity:.12;stroke:#cf222e;stroke-opacity:.45}.barl{fill:#a40e26}
-.wall{fill:#cf222e;opacity:.4}.half{fill:#cf222e;opacity:.16}
-.g0{fill:#54aeff;opacity:.13}.g1{fill:#e3a008;opacity:.14}.g2{fill:#4ac26b;opacity:.14}.g3{fill:#c297ff;opacity:.15}
-.c0{color:#0969da}.c1{color:#bc4c00}.c2{color:#1a7f37}.c3{color:#8250df}.c4{color:#bf3989}.c5{color:#1b7c83}
-.c6{color:#9a6700}.c7{color:#57606a}.c8{color:#0a3069}.c9{color:#7d4e00}.c10{color:#116329}.c11{color:#953800}
-@media (prefers-color-scheme:dark){
-svg{fill:#e6edf3}.bg{fill:#0d1117}.dim{fill:#9198a1}.grid{stroke:#262c34}.lane{stroke:#656c76}.down{stroke:#f85149}
-.gap{stroke:#0d1117}.x,.dead{stroke:#f85149}.note,.up{fill:#0d1117}.up{stroke:#3fb950}.fault{fill:#f0883e}.when{stroke:#f0883e}
-.l{stroke:#0d1117}.lm{fill:#b7bdc8}.lf{fill:#ffa657}.bar{fill:#f85149;fill-opacity:.16;stroke:#f85149}.barl{fill:#ff9492}
-.wall,.half{fill:#f85149}.pause{stroke:#d29922}
-.c0{color:#58a6ff}.c1{color:#f0883e}.c2{color:#3fb950}.c3{color:#bc8cff}.c4{color:#f778ba}.c5{color:#39c5cf}
-.c6{color:#d29922}.c7{color:#9198a1}.c8{color:#a5d6ff}.c9{color:#e3b341}.c10{color:#7ee787}.c11{color:#ffa198}}
-</style>
-)";
-
-[[nodiscard]] inline std::string summary(const diagram_canvas& canvas) {
-    std::string text;
-    const auto count = [&text](std::uint64_t n, const char* what) {
-        if (!text.empty()) text += ", ";
-        coterie::detail::append_decimal(text, n);
-        text += what;
-        if (n != 1) text += 's';
-    };
-    count(canvas.at.choice.lanes.size(), " node");
-    count(canvas.at.choice.in_part, " event");
-    if (canvas.at.choice.stride > 1) {
-        text += "; drawn: about one message and note of ";
-        coterie::detail::append_decimal(text, canvas.at.choice.stride);
-    }
-    if (canvas.source.dropped() > 0) count(canvas.source.dropped(), " earlier one");
-    if (canvas.source.dropped() > 0) text += " not kept";
-    return text;
-}
-
-inline void open_diagram(diagram_canvas& canvas, double height) {
-    const double width = canvas.at.right + diagram_layout::right_margin;
-    canvas.svg("<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"", width, "\" height=\"", height,
-               "\" viewBox=\"0 0 ", width, " ", height, "\">\n", diagram_style,
-               "<rect class=\"bg\" width=\"100%\" height=\"100%\"/>\n<text class=\"h\" x=\"20\" "
-               "y=\"30\">",
-               svg_text(canvas.options.title.empty() ? "Space-time diagram" : canvas.options.title),
-               "</text>\n<text class=\"dim\" x=\"20\" y=\"49\">", svg_text(summary(canvas)),
-               "</text>\n");
-}
-
-inline void draw_axis(diagram_canvas& canvas) {
-    const double top = canvas.at.top(), bottom = canvas.at.bottom();
-    const double start = canvas.at.x(steady_time::min());
-    for (const axis_skip& s : canvas.at.axis.skips()) {
-        canvas.svg("<g><title>", svg_text(duration_text(s.length)),
-                   " in which nothing happens, cut short</title><rect class=\"skip\" x=\"",
-                   start + s.from + 5, "\" y=\"", top, "\" width=\"", s.until - s.from - 10,
-                   "\" height=\"", bottom - top + 6,
-                   "\" rx=\"4\"/><text class=\"dim\" "
-                   "text-anchor=\"middle\" font-style=\"italic\" x=\"",
-                   start + (s.from + s.until) / 2, "\" y=\"", bottom + 36, "\">+",
-                   svg_text(duration_text(s.length)), "</text></g>\n");
-    }
-    for (const axis_tick& t : canvas.at.axis.ticks()) {
-        const double x = start + t.x;
-        canvas.svg("<path class=\"grid\" d=\"M", x, " ", top, "V", bottom + 6,
-                   "\"/><text class=\"dim\" text-anchor=\"middle\" x=\"", x, "\" y=\"", bottom + 20,
-                   "\">", svg_text(t.label), "</text>\n");
-    }
-}
-
-inline void draw_diagram(diagram_canvas& canvas) {
-    diagram_lanes lanes(canvas);
-    diagram_arrows arrows(canvas);
-    diagram_marks marks(canvas);
-    diagram_legend legend(canvas);
-    open_diagram(canvas, legend.bottom());
-    diagram_divisions(canvas).draw();
-    draw_axis(canvas);
-    lanes.draw();
-    arrows.draw();
-    marks.draw();
-
-    marks.draw_labels();
-    arrows.draw_labels();
-    lanes.repeat_names();
-    legend.draw();
-    canvas.svg("</svg>\n");
-}
-
-}
-
-inline void append_svg(std::string& out, const trace& t, const diagram_options& options) {
-    detail::diagram_canvas canvas(out, t, options);
-    detail::draw_diagram(canvas);
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM)
-
-// <coterie/sim/explore.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct seed_range {
-    std::uint64_t first = 1;
-    std::uint64_t count = 100;
-};
-
-struct explore_options {
-
-    unsigned threads = 0;
-
-    std::FILE* report = stderr;
-
-    std::string replay_command{};
-    shrink_options shrink{};
-
-    trace::trace* recorder = nullptr;
-
-    std::string diagram{};
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return shrink.find_bad(); }
-};
-
-struct found_failure {
-
-    scenario_setup setup;
-    scenario_result result;
-    shrunk_failure shrunk;
-};
-
-struct exploration {
-
-    std::uint64_t runs = 0;
-
-    std::uint64_t events = 0;
-    std::uint64_t hash = 0;
-    std::optional<found_failure> failure = std::nullopt;
-};
-
-template <scenario S>
-[[nodiscard]] exploration explore(const S& s, seed_range seeds,
-                                  const explore_options& options = {});
-
-template <scenario S>
-[[nodiscard]] expected<scenario_result, script_error> replay(const S& s, std::string_view setup,
-                                                             trace::trace* recorder = nullptr) {
-    const auto parsed = parse_scenario_setup(setup);
-    if (!parsed.has_value()) return unexpected(parsed.error());
-    return s.run(*parsed, recorder);
-}
-
-struct nondeterminism {
-    scenario_result first;
-    scenario_result second;
-
-    std::optional<std::size_t> event = std::nullopt;
-    std::string first_text{};
-    std::string second_text{};
-
-    template <class Out>
-    void append_to(Out& out) const {
-        if (!event) return void(out.append("the runs differ, but not in what was traced"));
-        out.append("the runs differ from event ");
-        coterie::detail::append_decimal(out, *event);
-        out.append(" on: ");
-        out.append(first_text);
-        out.append(" / ");
-        out.append(second_text);
-    }
-};
-
-template <scenario S>
-[[nodiscard]] expected<scenario_result, nondeterminism> check_determinism(const S& s,
-                                                                          std::uint64_t seed);
-
-namespace detail {
-
-template <class S>
-class sweep {
-public:
-    sweep(const S& s, seed_range seeds, std::FILE* report)
-        : scenario_(s), seeds_(seeds), report_(report), failed_(seeds.count) {}
-
-    exploration run(unsigned threads) {
-        std::vector<std::thread> others;
-        for (unsigned i = 1; i < threads; ++i) others.emplace_back([this] { work(false); });
-        work(report_ != nullptr);
-        for (std::thread& t : others) t.join();
-        if (told_ != began_ && !failure_)
-            std::fprintf(report_, "all %llu seeds passed\n",
-                         static_cast<unsigned long long>(seeds_.count));
-        return sum_up();
-    }
-
-private:
-    using clock = std::chrono::steady_clock;
-
-    struct outcome {
-        std::uint64_t nth;
-        std::uint64_t hash;
-        std::uint64_t events;
-    };
-
-    void work(bool tells) {
-        std::vector<outcome> done;
-        for (;;) {
-            const std::uint64_t nth = next_.fetch_add(1, std::memory_order_relaxed);
-            if (nth >= failed_.load(std::memory_order_relaxed)) break;
-            scenario_setup setup = scenario_.setup(seeds_.first + nth);
-            scenario_result result = scenario_.run(setup, nullptr);
-            done.push_back({nth, result.hash, result.events});
-            if (!result.passed) fail(nth, std::move(setup), std::move(result));
-            if (tells) tell_progress(nth + 1);
-        }
-        const std::scoped_lock lock(mutex_);
-        outcomes_.insert(outcomes_.end(), done.begin(), done.end());
-    }
-
-    void fail(std::uint64_t nth, scenario_setup setup, scenario_result result) {
-        const std::scoped_lock lock(mutex_);
-        if (nth >= failed_.load(std::memory_order_relaxed)) return;
-        failed_.store(nth, std::memory_order_relaxed);
-        failure_.emplace(std::move(setup), std::move(result));
-    }
-
-    void tell_progress(std::uint64_t done) {
-        const clock::time_point now = clock::now();
-        if (now - told_ < std::chrono::seconds(1)) return;
-        told_ = now;
-        const double seconds = std::chrono::duration<double>(now - began_).count();
-        std::fprintf(
-            report_, "%llu of %llu seeds, %.0f a second\n", static_cast<unsigned long long>(done),
-            static_cast<unsigned long long>(seeds_.count), static_cast<double>(done) / seconds);
-        std::fflush(report_);
-    }
-
-    exploration sum_up() {
-        exploration sum;
-        const std::uint64_t failed = failed_.load(std::memory_order_relaxed);
-        sum.runs = std::min(failed + 1, seeds_.count);
-        for (const outcome& o : outcomes_) {
-            if (o.nth > failed) continue;
-            sum.events += o.events;
-
-            sum.hash += coterie::detail::mix64(o.hash ^ coterie::detail::mix64(o.nth));
-        }
-        if (failure_)
-            sum.failure.emplace(
-                std::move(failure_->first), failure_->second,
-                shrunk_failure{
-                    .setup = {}, .result = failure_->second, .runs = 0, .is_minimal = false});
-        return sum;
-    }
-
-    const S& scenario_;
-    seed_range seeds_;
-    std::FILE* report_;
-    std::atomic<std::uint64_t> next_{0};
-
-    std::atomic<std::uint64_t> failed_;
-    std::mutex mutex_;
-    std::vector<outcome> outcomes_;
-    std::optional<std::pair<scenario_setup, scenario_result>> failure_;
-    clock::time_point began_ = clock::now();
-    clock::time_point told_ = began_;
-};
-
-inline void append_count(std::string& out, std::uint64_t count, std::string_view what) {
-    coterie::detail::append_decimal(out, count);
-    out.append(what);
-}
-
-inline void append_things(std::string& out, std::uint64_t count, std::string_view thing) {
-    append_count(out, count, thing);
-    if (count != 1) out.push_back('s');
-}
-
-inline std::string describe_size(const scenario_setup& setup) {
-    std::string text;
-    append_things(text, setup.nodes, " node");
-    append_things(text.append(", "), setup.operations, " operation");
-    append_things(text.append(", "), setup.faults.faults.size(), " fault");
-    return text;
-}
-
-inline std::string describe_found(const found_failure& f, std::string_view replay_command) {
-    std::string text = "seed ";
-    append_count(text, f.setup.seed, " fails: ");
-    text.append(f.result.failure).append("\n");
-    if (replay_command.empty()) return text;
-    text.append("to see it again: ").append(replay_command).append(" --seed ");
-    append_count(text, f.setup.seed, "\n");
-    return text;
-}
-
-inline std::string describe_shrunk(const found_failure& f) {
-    std::string text =
-        "shrunk from " + describe_size(f.setup) + " to " + describe_size(f.shrunk.setup) + ", in ";
-    append_count(text, f.shrunk.runs,
-                 f.shrunk.is_minimal ? " runs" : " runs, all that were allowed");
-    text.append(": ").append(f.shrunk.result.failure).append("\n");
-    f.shrunk.setup.append_to(text);
-    return text;
-}
-
-inline void report(std::FILE* to, const std::string& text) {
-    if (to == nullptr) return;
-    std::fwrite(text.data(), 1, text.size(), to);
-    std::fflush(to);
-}
-
-inline void find_difference(const trace::trace& a, const trace::trace& b, nondeterminism& n) {
-    const auto text = [](const trace::trace& t, std::size_t i) {
-        return i < t.size() ? std::string(t[i].text) : std::string("the end");
-    };
-    const auto same = [](const trace::trace_event& x, const trace::trace_event& y) {
-        return x.at == y.at && x.kind == y.kind && x.node == y.node && x.peer == y.peer &&
-               x.message == y.message && x.text == y.text;
-    };
-    std::size_t i = 0;
-    const std::size_t both = std::min(a.size(), b.size());
-    while (i < both && same(a[i], b[i])) ++i;
-    if (i == both && a.size() == b.size()) return;
-    n.event = i;
-    n.first_text = text(a, i);
-    n.second_text = text(b, i);
-}
-
-inline constexpr std::size_t labelled_messages = 100;
-
-inline steady_time labelled_from(const trace::trace& t) {
-    std::size_t messages = 0;
-    for (std::size_t i = t.size(); i > 0; --i) {
-        if (t[i - 1].kind != trace::trace_kind::send) continue;
-        if (++messages == labelled_messages) return t[i - 1].at;
-    }
-    return steady_time::min();
-}
-
-inline std::string draw_failure(const trace::trace& t, const found_failure& f,
-                                const std::string& path) {
-    std::FILE* const file = std::fopen(path.c_str(), "wb");
-    const steady_time from = labelled_from(t);
-    bool written = false;
-    if (file != nullptr) {
-        const std::string& failure = f.shrunk.result.failure;
-        const std::string svg =
-            to_svg(t, {.title = failure.substr(0, failure.find('\n')), .part = {.from = from}});
-        written = std::fwrite(svg.data(), 1, svg.size(), file) == svg.size();
-        written = std::fclose(file) == 0 && written;
-    }
-    if (!written) return path + " cannot be written\n";
-    return (from == steady_time::min() ? "drawn in " : "the end is drawn in ") + path + "\n";
-}
-
-}
-
-template <scenario S>
-exploration explore(const S& s, seed_range seeds, const explore_options& options) {
-    const unsigned cores = std::max(std::thread::hardware_concurrency(), 1U);
-    const unsigned wanted = options.threads == 0 ? cores : options.threads;
-    const auto threads = static_cast<unsigned>(std::min<std::uint64_t>(wanted, seeds.count));
-    exploration sum = detail::sweep(s, seeds, options.report).run(std::max(threads, 1U));
-    if (!sum.failure) return sum;
-    found_failure& f = *sum.failure;
-    detail::report(options.report, detail::describe_found(f, options.replay_command));
-    f.shrunk = shrink(s, f.setup, f.result, options.shrink);
-    detail::report(options.report, detail::describe_shrunk(f));
-    if (options.recorder == nullptr && options.diagram.empty()) return sum;
-    trace::trace own;
-    trace::trace& recorder = options.recorder != nullptr ? *options.recorder : own;
-    (void)s.run(f.shrunk.setup, &recorder);
-    if (!options.diagram.empty())
-        detail::report(options.report, detail::draw_failure(recorder, f, options.diagram));
-    return sum;
-}
-
-template <scenario S>
-expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uint64_t seed) {
-    trace::trace traces[2];
-    nondeterminism n{.first = s.run(s.setup(seed), &traces[0]),
-                     .second = s.run(s.setup(seed), &traces[1])};
-    if (n.first == n.second) return n.first;
-    detail::find_difference(traces[0], traces[1], n);
-    return unexpected(std::move(n));
-}
-
-}
-
 // <coterie/sim/fault_points.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
@@ -77566,2354 +80988,6 @@ private:
     bool silenced_ = false;
     std::map<std::string, point, std::less<>> points_;
 };
-
-}
-
-// <coterie/sim/detail/anchor.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-class anchored_base;
-
-class anchor {
-public:
-    anchor() = default;
-    anchor(const anchor&) = delete;
-    anchor& operator=(const anchor&) = delete;
-    ~anchor() { release(); }
-
-    explicit operator bool() const noexcept { return callback_ != nullptr; }
-
-    void release() noexcept;
-
-private:
-    friend anchored_base;
-    anchored_base* callback_ = nullptr;
-};
-
-class anchored_base {
-public:
-    anchored_base() = default;
-    explicit anchored_base(anchor& object) noexcept : object_(&object) {
-        object.release();
-        object.callback_ = this;
-    }
-    anchored_base(anchored_base&& other) noexcept : object_(std::exchange(other.object_, nullptr)) {
-        if (object_ != nullptr) object_->callback_ = this;
-    }
-    anchored_base& operator=(anchored_base&& other) noexcept {
-        if (this == &other) return *this;
-        let_go();
-        object_ = std::exchange(other.object_, nullptr);
-        if (object_ != nullptr) object_->callback_ = this;
-        return *this;
-    }
-    ~anchored_base() { let_go(); }
-
-    explicit operator bool() const noexcept { return object_ != nullptr; }
-
-protected:
-    void let_go() noexcept {
-        if (object_ != nullptr) std::exchange(object_, nullptr)->callback_ = nullptr;
-    }
-
-private:
-    friend anchor;
-    anchor* object_ = nullptr;
-};
-
-template <class T>
-class anchored : public anchored_base {
-public:
-    anchored() = default;
-
-    anchored(T& object, anchor& a) noexcept : anchored_base(a), value_(&object) {}
-
-    [[nodiscard]] T* get() const noexcept { return *this ? value_ : nullptr; }
-
-    T* release() noexcept {
-        T* const value = get();
-        let_go();
-        return value;
-    }
-
-private:
-    T* value_ = nullptr;
-};
-
-inline void anchor::release() noexcept {
-    if (callback_ != nullptr) std::exchange(callback_, nullptr)->object_ = nullptr;
-}
-
-}
-
-// <coterie/sim/detail/message_text.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-template <class M>
-concept byte_message = requires(M& m) {
-    requires sizeof(*std::data(m)) == 1;
-    std::size(m);
-};
-
-template <class M>
-concept variant_message = requires(const M& m) {
-    { m.valueless_by_exception() } -> std::same_as<bool>;
-};
-
-constexpr std::string_view last_name(std::string_view written) {
-    if (written.ends_with(']')) written.remove_suffix(1);
-    if (written.ends_with('>')) {
-        std::size_t open = 0;
-        do {
-            if (written.back() == '>') ++open;
-            if (written.back() == '<') --open;
-            written.remove_suffix(1);
-        } while (open != 0 && !written.empty());
-    }
-    constexpr std::string_view letters =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
-    const std::size_t before = written.find_last_not_of(letters);
-    return written.substr(before == std::string_view::npos ? 0 : before + 1);
-}
-
-template <class T>
-constexpr auto type_name() {
-    return last_name(__PRETTY_FUNCTION__);
-}
-
-template <class M>
-std::string describe_message(const M& m) {
-    if constexpr (text_form<M>) {
-        return coterie::to_string(m);
-    } else if constexpr (requires {
-                             { to_string(m) } -> std::convertible_to<std::string>;
-                         }) {
-        return to_string(m);
-    } else if constexpr (std::convertible_to<const M&, std::string_view>) {
-        return std::string(std::string_view(m));
-    } else if constexpr (std::is_arithmetic_v<M>) {
-        return std::to_string(m);
-    } else if constexpr (byte_message<M>) {
-        return std::to_string(std::size(m)) + " bytes";
-    } else if constexpr (variant_message<M>) {
-        return visit([](const auto& alternative) { return describe_message(alternative); }, m);
-    } else {
-        return std::string(type_name<M>());
-    }
-}
-
-}
-
-// <coterie/sim/detail/slot_table.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-template <class T>
-class slot_table {
-public:
-
-    std::uint32_t put(T value) {
-        if (free_.empty()) {
-            values_.push_back(std::move(value));
-            return static_cast<std::uint32_t>(values_.size() - 1);
-        }
-        const std::uint32_t slot = free_.back();
-        free_.pop_back();
-        values_[slot] = std::move(value);
-        return slot;
-    }
-
-    T take(std::uint32_t slot) {
-        free_.push_back(slot);
-        return std::move(values_[slot]);
-    }
-
-    [[nodiscard]] T& operator[](std::uint32_t slot) noexcept { return values_[slot]; }
-    [[nodiscard]] const T& operator[](std::uint32_t slot) const noexcept { return values_[slot]; }
-
-    [[nodiscard]] std::size_t bound() const noexcept { return values_.size(); }
-
-    [[nodiscard]] std::size_t size() const noexcept { return values_.size() - free_.size(); }
-
-private:
-    std::vector<T> values_;
-    std::vector<std::uint32_t> free_;
-};
-
-}
-
-// <coterie/sim/task.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-namespace detail {
-
-template <class Result>
-struct task_promise;
-
-struct continuation {
-    std::coroutine_handle<> next;
-    anchor in_task;
-};
-
-}
-
-template <class Result = void>
-class [[nodiscard]] task {
-public:
-    using promise_type = detail::task_promise<Result>;
-
-    task(task&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
-    task& operator=(task&& other) noexcept {
-        std::swap(handle_, other.handle_);
-        return *this;
-    }
-    task(const task&) = delete;
-    task& operator=(const task&) = delete;
-    ~task() {
-        if (handle_) handle_.destroy();
-    }
-
-    [[nodiscard]] bool done() const noexcept { return handle_.done(); }
-
-    [[nodiscard]] auto operator co_await() const noexcept {
-        struct awaiter {
-            std::coroutine_handle<promise_type> handle;
-            detail::continuation after{};
-
-            [[nodiscard]] bool await_ready() const noexcept { return handle.done(); }
-            void await_suspend(std::coroutine_handle<> next) noexcept {
-                COTERIE_ASSERT(!handle.promise().awaiting);
-                after.next = next;
-                handle.promise().awaiting = {after, after.in_task};
-            }
-            Result await_resume() const { return handle.promise().take(); }
-        };
-        return awaiter{handle_};
-    }
-
-private:
-    friend promise_type;
-    explicit task(std::coroutine_handle<promise_type> handle) noexcept : handle_(handle) {}
-
-    std::coroutine_handle<promise_type> handle_;
-};
-
-namespace detail {
-
-struct COTERIE_DETAIL_PROCESS_WIDE unclaimed_exception {
-    static bool is_there() noexcept { return is_there_; }
-    static void put(const std::exception_ptr& e) noexcept {
-        if (std::exchange(is_there_, true)) return;
-        held_ = e;
-    }
-
-    static std::exception_ptr take() noexcept {
-        is_there_ = false;
-        return std::exchange(held_, nullptr);
-    }
-
-private:
-
-    static inline constinit thread_local bool is_there_ = false;
-    static inline thread_local std::exception_ptr held_;
-};
-
-struct task_promise_base {
-    anchored<continuation> awaiting;
-    std::exception_ptr exception;
-
-    struct final_awaiter {
-        [[nodiscard]] bool await_ready() const noexcept { return false; }
-        template <class Promise>
-        std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> done) const noexcept {
-            task_promise_base& ended = done.promise();
-            if (const continuation* const after = ended.awaiting.release()) return after->next;
-            if (ended.exception) unclaimed_exception::put(ended.exception);
-            return std::noop_coroutine();
-        }
-        void await_resume() const noexcept {}
-    };
-
-    [[nodiscard]] std::suspend_never initial_suspend() const noexcept { return {}; }
-    [[nodiscard]] final_awaiter final_suspend() const noexcept { return {}; }
-    void unhandled_exception() noexcept { exception = std::current_exception(); }
-
-    void claim() const {
-        if (!exception) return;
-        if (unclaimed_exception::is_there()) (void)unclaimed_exception::take();
-        std::rethrow_exception(exception);
-    }
-};
-
-template <class Result>
-struct task_promise : task_promise_base {
-    std::optional<Result> result;
-
-    task<Result> get_return_object() {
-        return task<Result>(std::coroutine_handle<task_promise>::from_promise(*this));
-    }
-    template <class T>
-    void return_value(T&& value) {
-        result.emplace(std::forward<T>(value));
-    }
-    Result take() {
-        claim();
-        return *std::move(result);
-    }
-};
-
-template <>
-struct task_promise<void> : task_promise_base {
-    task<void> get_return_object() {
-        return task<void>(std::coroutine_handle<task_promise>::from_promise(*this));
-    }
-    void return_void() const noexcept {}
-    void take() const { claim(); }
-};
-
-}
-
-}
-
-// <coterie/sim/detail/world_events.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-class event_target {
-public:
-    virtual void on_event(std::uint64_t token) = 0;
-
-protected:
-    ~event_target() = default;
-};
-
-struct event {
-    event_target* target;
-    std::uint64_t token;
-};
-
-class world_events {
-public:
-    explicit world_events(std::uint64_t seed) noexcept : seed_(seed) {}
-
-    [[nodiscard]] std::uint64_t seed() const noexcept { return seed_; }
-
-    [[nodiscard]] steady_time now() const noexcept { return now_; }
-
-    [[nodiscard]] std::uint64_t count() const noexcept { return count_; }
-
-    void push(steady_time when, event e) { queue_.push(when, e); }
-
-    void forget(const event_target& target);
-
-    [[nodiscard]] bool has_one_until(steady_time when) const noexcept {
-        return !queue_.empty() && queue_.next_time() <= when;
-    }
-
-    bool step() {
-        if (queue_.empty()) return false;
-        const auto next = queue_.pop();
-        at_once_ = next.at == now_ ? at_once_ + 1 : 0;
-
-        COTERIE_ASSERT(at_once_ < max_events_at_once);
-        now_ = next.at;
-        ++count_;
-        observe(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
-        next.what.target->on_event(next.what.token);
-        if (!survived_.empty()) rethrow_next();
-        return true;
-    }
-
-    void pass_on(std::string_view whose, callback<void()> rethrow);
-
-    template <class F, class End>
-    void run(std::string_view whose, F&& f, End&& end) {
-#ifdef __cpp_exceptions
-        try {
-            std::forward<F>(f)();
-            if (unclaimed_exception::is_there())
-                std::rethrow_exception(unclaimed_exception::take());
-        } catch (...) {
-            tell_exception(whose);
-            std::forward<End>(end)();
-            throw;
-        }
-#else
-        (void)whose, (void)end;
-        std::forward<F>(f)();
-#endif
-    }
-
-    void skip_to(steady_time when) noexcept { now_ = when; }
-
-    [[nodiscard]] trace::trace* recorder() const noexcept { return recorder_; }
-    void record_to(trace::trace* recorder) noexcept { recorder_ = recorder; }
-
-    [[nodiscard]] std::uint64_t hash() const noexcept { return hash_; }
-    void observe(std::uint64_t value) noexcept {
-        hash_ = coterie::detail::mix64(hash_ ^ value) + value;
-    }
-
-    void tell(trace::trace_kind kind, trace::node_id id, std::string_view text);
-
-    [[nodiscard]] std::uint64_t next_message() noexcept { return ++messages_; }
-
-private:
-    static constexpr std::uint64_t max_events_at_once = 100'000'000;
-
-    struct idle_target final : event_target {
-        void on_event(std::uint64_t  ) override {}
-    };
-
-    void rethrow_next();
-
-    void tell_exception(std::string_view whose) const;
-
-    std::uint64_t seed_;
-    steady_time now_;
-    event_queue<event> queue_;
-    trace::trace* recorder_ = nullptr;
-    std::uint64_t hash_ = 0;
-    std::uint64_t count_ = 0;
-
-    std::uint64_t at_once_ = 0;
-    std::uint64_t messages_ = 0;
-    std::vector<callback<void()>> survived_;
-    idle_target idle_;
-};
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL void world_events::forget(const event_target& target) {
-    queue_.erase_if([&target](const event& e) { return e.target == &target; });
-}
-
-COTERIE_DETAIL_DECL void world_events::pass_on(std::string_view whose, callback<void()> rethrow) {
-    tell_exception(whose);
-    survived_.push_back(std::move(rethrow));
-
-    push(now_, {&idle_, 0});
-}
-
-COTERIE_DETAIL_DECL void world_events::tell(trace::trace_kind kind, trace::node_id id,
-                                            std::string_view text) {
-    observe(static_cast<std::uint64_t>(kind) << 32 | id);
-    for (const char c : text) observe(static_cast<unsigned char>(c));
-    if (recorder_ != nullptr) recorder_->record(now_, kind, id, trace::no_node, 0, text);
-}
-
-COTERIE_DETAIL_DECL void world_events::rethrow_next() {
-    callback<void()> rethrow = std::move(survived_.front());
-    survived_.erase(survived_.begin());
-    rethrow();
-}
-
-COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) const {
-    std::string text = "exception out of ";
-    text += whose;
-    text += " at ";
-    append_duration(text, now_.time_since_epoch());
-    std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
-}
-
-#endif
-
-}
-
-// <coterie/sim/node.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-class world;
-
-struct timer_id {
-    std::uint32_t slot = ~std::uint32_t{0};
-    std::uint32_t generation = 0;
-};
-
-enum class node_state : std::uint8_t {
-    up,
-    paused,
-    suspended,
-    down
-};
-
-namespace detail {
-
-class program;
-
-}
-
-class node final : detail::event_target {
-public:
-    node(const node&) = delete;
-    node& operator=(const node&) = delete;
-    ~node();
-
-    [[nodiscard]] trace::node_id id() const noexcept { return id_; }
-    [[nodiscard]] const std::string& name() const noexcept { return name_; }
-
-    [[nodiscard]] node_state state() const noexcept { return state_; }
-
-    [[nodiscard]] std::uint64_t incarnation() const noexcept { return incarnation_; }
-
-    [[nodiscard]] steady_time now() const noexcept;
-
-    [[nodiscard]] wall_time wall_now() const noexcept;
-
-    [[nodiscard]] auto steady_clock() const noexcept;
-    [[nodiscard]] auto wall_clock() const noexcept;
-
-    [[nodiscard]] rng& random() noexcept { return random_; }
-    [[nodiscard]] sim::disk& disk() noexcept { return disk_; }
-    [[nodiscard]] sim::world& world() const noexcept { return *world_; }
-
-    timer_id at(steady_time when, callback<void()> f);
-
-    timer_id after(std::chrono::nanoseconds d, callback<void()> f) {
-        return at(saturating_add(now(), d), std::move(f));
-    }
-
-    void cancel(timer_id id);
-
-    [[nodiscard]] auto sleep_until(steady_time when) {
-        struct awaiter {
-            node& self;
-            steady_time when;
-            timer_id timer{};
-
-            detail::anchor in_timer{};
-
-            ~awaiter() {
-                if (in_timer) self.cancel(timer);
-            }
-            [[nodiscard]] bool await_ready() const noexcept { return when <= self.now(); }
-            void await_suspend(std::coroutine_handle<> waiting) {
-                timer = self.at(when, [waiting, me = detail::anchored(*this, in_timer)]() mutable {
-                    if (me.release() != nullptr) waiting.resume();
-                });
-            }
-            void await_resume() const noexcept {}
-        };
-        return awaiter{*this, when};
-    }
-    [[nodiscard]] auto sleep(std::chrono::nanoseconds d) {
-        return sleep_until(saturating_add(now(), d));
-    }
-
-    void sync(std::string_view file, callback<void(expected<void, file_errc>)> done);
-
-    void note(std::string_view text);
-
-    void rethrow_later(callback<void()> rethrow) { events_->pass_on(name_, std::move(rethrow)); }
-
-private:
-    friend class sim::world;
-    template <class>
-    friend class network;
-
-    struct timer {
-        callback<void()> f;
-
-        std::uint32_t generation = 0;
-    };
-
-    node(sim::world& w, detail::world_events& events, trace::node_id id, std::string_view name,
-         const node_clock& clock, std::uint64_t seed);
-
-    template <class F>
-    void run(F&& f);
-
-    void start();
-    void crash();
-    void halt(node_state how);
-    void resume();
-    [[nodiscard]] bool is_up() const noexcept { return state_ == node_state::up && !doomed_; }
-    [[nodiscard]] bool is_alive() const noexcept { return state_ != node_state::down && !doomed_; }
-
-    void on_event(std::uint64_t token) override;
-    [[nodiscard]] bool is_set(timer_id id) const noexcept {
-        return id.slot < timers_.bound() && timers_[id.slot].generation == id.generation;
-    }
-
-    callback<void()> end(timer_id id) {
-        timers_[id.slot].generation = 0;
-        return timers_.take(id.slot).f;
-    }
-
-    void arm();
-
-    bool defer(detail::event_target& target, std::uint64_t token);
-
-    sim::world* world_;
-    detail::world_events* events_;
-    trace::node_id id_;
-    std::string name_;
-    node_clock clock_;
-    rng random_;
-    sim::disk disk_;
-    callback<detail::program*(node&)> make_program_;
-    detail::program* program_ = nullptr;
-    node_state state_ = node_state::down;
-    std::uint64_t incarnation_ = 0;
-    bool running_ = false;
-    bool doomed_ = false;
-    event_queue<timer_id> deadlines_;
-    detail::slot_table<timer> timers_;
-
-    std::uint32_t generation_ = 0;
-    std::size_t cancelled_ = 0;
-
-    std::vector<steady_time> wakes_;
-    std::vector<detail::event> deferred_;
-
-    std::vector<detail::event> unsent_;
-};
-
-namespace detail {
-
-class program {
-public:
-    virtual ~program() = default;
-    [[nodiscard]] virtual void* object() noexcept = 0;
-    [[nodiscard]] virtual const coterie::detail::type_tag& type() const noexcept = 0;
-};
-
-}
-
-inline steady_time node::now() const noexcept { return clock_.steady(events_->now()); }
-
-template <class F>
-void node::run(F&& f) {
-
-    if (running_) return void(std::forward<F>(f)());
-    running_ = true;
-    events_->run(name_, std::forward<F>(f), [this] {
-        running_ = doomed_ = false;
-        note("exception");
-        crash();
-    });
-    running_ = false;
-    if (std::exchange(doomed_, false)) crash();
-}
-
-inline auto node::steady_clock() const noexcept {
-    struct clock {
-        const node* machine;
-        [[nodiscard]] steady_time now() const noexcept { return machine->now(); }
-    };
-    return clock{this};
-}
-
-inline auto node::wall_clock() const noexcept {
-    struct clock {
-        const node* machine;
-        [[nodiscard]] wall_time now() const noexcept { return machine->wall_now(); }
-    };
-    return clock{this};
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL node::~node() { delete program_; }
-
-COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
-    return clock_.wall(events_->now());
-}
-
-COTERIE_DETAIL_DECL void node::start() {
-    ++incarnation_;
-    state_ = node_state::up;
-    events_->tell(incarnation_ == 1 ? trace::trace_kind::start : trace::trace_kind::restart, id_,
-                  {});
-    run([&] { program_ = make_program_(*this); });
-}
-
-COTERIE_DETAIL_DECL void node::crash() {
-    if (running_) return void(doomed_ = true);
-    if (state_ == node_state::down) return;
-    state_ = node_state::down;
-    events_->tell(trace::trace_kind::crash, id_, {});
-
-    running_ = true;
-    delete std::exchange(program_, nullptr);
-    deadlines_.clear();
-    cancelled_ = 0;
-
-    std::exchange(timers_, {});
-    running_ = doomed_ = false;
-    disk_.crash();
-    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
-    for (const detail::event& e : std::exchange(deferred_, {})) e.target->on_event(e.token);
-}
-
-COTERIE_DETAIL_DECL void node::halt(node_state how) {
-    if (state_ != node_state::up) return;
-    state_ = how;
-    events_->tell(trace::trace_kind::pause, id_, how == node_state::suspended ? "suspended" : "");
-}
-
-COTERIE_DETAIL_DECL void node::resume() {
-    if (state_ == node_state::up || state_ == node_state::down) return;
-    state_ = node_state::up;
-    events_->tell(trace::trace_kind::resume, id_, {});
-
-    for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
-    for (const detail::event& e : std::exchange(deferred_, {})) events_->push(events_->now(), e);
-    arm();
-}
-
-COTERIE_DETAIL_DECL timer_id node::at(steady_time when, callback<void()> f) {
-    if (!is_alive()) return {};
-    if (++generation_ == 0) ++generation_;
-    const timer_id id{timers_.put({std::move(f), generation_}), generation_};
-    deadlines_.push(when, id);
-    if (deadlines_.next_time() == when) arm();
-    return id;
-}
-
-COTERIE_DETAIL_DECL void node::cancel(timer_id id) {
-    if (id.generation == 0 || !is_set(id)) return;
-    end(id);
-    ++cancelled_;
-    if (cancelled_ < 64 || cancelled_ * 2 < deadlines_.size()) return;
-    deadlines_.erase_if([&](timer_id d) { return !is_set(d); });
-    cancelled_ = 0;
-}
-
-COTERIE_DETAIL_DECL void node::arm() {
-    if (deadlines_.empty() || state_ != node_state::up) return;
-    const steady_time due = std::max(clock_.true_time(deadlines_.next_time()), events_->now());
-    if (due == steady_time::max() || (!wakes_.empty() && wakes_.back() <= due)) return;
-    wakes_.push_back(due);
-    events_->push(due, {this, 0});
-}
-
-COTERIE_DETAIL_DECL void node::on_event(std::uint64_t) {
-    wakes_.pop_back();
-    if (state_ != node_state::up) return;
-    const steady_time local = now();
-    const std::uint32_t last = generation_;
-    while (state_ == node_state::up && !deadlines_.empty() && deadlines_.next_time() <= local) {
-
-        if (static_cast<std::int32_t>(deadlines_.next().generation - last) > 0) break;
-        const timer_id id = deadlines_.pop().what;
-        if (!is_set(id)) {
-            --cancelled_;
-            continue;
-        }
-        callback<void()> f = end(id);
-        run(f);
-    }
-    arm();
-}
-
-COTERIE_DETAIL_DECL bool node::defer(detail::event_target& target, std::uint64_t token) {
-    if (state_ == node_state::up || state_ == node_state::down) return false;
-    deferred_.push_back({&target, token});
-    return true;
-}
-
-COTERIE_DETAIL_DECL void node::sync(std::string_view file,
-                                    callback<void(expected<void, file_errc>)> done) {
-    after(disk_.draw_sync_time(),
-          [this, file = std::string(file), up_to = disk_.position(file),
-           done = std::move(done)]() mutable { done(disk_.sync_now(file, up_to)); });
-}
-
-COTERIE_DETAIL_DECL void node::note(std::string_view text) {
-    events_->tell(trace::trace_kind::note, id_, text);
-}
-
-COTERIE_DETAIL_DECL node::node(sim::world& w, detail::world_events& events, trace::node_id id,
-                               std::string_view name, const node_clock& clock, std::uint64_t seed)
-    : world_(&w),
-      events_(&events),
-      id_(id),
-      name_(name),
-      clock_(clock),
-      random_(seed, "node", id),
-      disk_(rng(seed, "disk", id)) {}
-
-#endif
-
-}
-
-// <coterie/sim/world.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-namespace detail {
-
-class any_network;
-
-}
-
-struct world_options {
-
-    wall_time start = wall_time(std::chrono::sys_days(std::chrono::year(2026) / 1 / 1));
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-};
-
-class world final : detail::event_target {
-public:
-    explicit world(std::uint64_t seed, const world_options& options = {});
-    world(const world&) = delete;
-    world& operator=(const world&) = delete;
-    ~world();
-
-    [[nodiscard]] std::uint64_t seed() const noexcept { return events_.seed(); }
-
-    [[nodiscard]] steady_time now() const noexcept { return events_.now(); }
-    [[nodiscard]] wall_time wall_now() const noexcept {
-        return wall_time(start_.time_since_epoch() + now().time_since_epoch());
-    }
-
-    [[nodiscard]] rng random(std::string_view stream, std::uint64_t index = 0) const noexcept {
-        return {seed(), stream, index};
-    }
-
-    template <class Program, class... Arguments>
-        requires std::constructible_from<Program, node&, std::remove_reference_t<Arguments>&...>
-    trace::node_id add(std::string_view name, Arguments&&... arguments);
-
-    template <std::invocable<node&> Start>
-    trace::node_id add(std::string_view name, Start start);
-
-    [[nodiscard]] trace::node_id node_count() const noexcept {
-        return static_cast<trace::node_id>(nodes_.size());
-    }
-    [[nodiscard]] node& at(trace::node_id id) {
-        COTERIE_ASSERT(id < nodes_.size());
-        return *nodes_[id];
-    }
-    [[nodiscard]] const node& at(trace::node_id id) const {
-        COTERIE_ASSERT(id < nodes_.size());
-        return *nodes_[id];
-    }
-
-    [[nodiscard]] std::optional<trace::node_id> find(std::string_view name) const noexcept;
-
-    template <class T>
-    [[nodiscard]] T* program(trace::node_id id);
-
-    template <class T, std::invocable<T&> F>
-    bool on(trace::node_id id, F&& f);
-
-    void at(steady_time when, callback<void()> f);
-    void after(std::chrono::nanoseconds d, callback<void()> f) {
-        at(saturating_add(now(), d), std::move(f));
-    }
-
-    bool step() {
-        const hash_key_scope scope(hash_key_);
-        return events_.step();
-    }
-
-    void run_until(steady_time when);
-    void run_for(std::chrono::nanoseconds d) { run_until(saturating_add(now(), d)); }
-
-    template <std::predicate Condition>
-    bool run_until(Condition condition, std::chrono::nanoseconds limit);
-
-    [[nodiscard]] std::uint64_t events() const noexcept { return events_.count(); }
-
-    void crash(trace::node_id id);
-
-    void restart(trace::node_id id);
-
-    void pause(trace::node_id id);
-
-    void suspend(trace::node_id id);
-    void resume(trace::node_id id);
-
-    void set_drift(trace::node_id id, drift error);
-
-    void step_clock(trace::node_id id, std::chrono::nanoseconds by);
-
-    void set_clock(trace::node_id id, wall_time to);
-
-    void freeze_clock(trace::node_id id);
-    void thaw_clock(trace::node_id id);
-
-    void discipline_clock(trace::node_id id, const ntp_discipline& how = {});
-
-    [[nodiscard]] sim::links& links() noexcept { return links_; }
-    [[nodiscard]] const sim::links& links() const noexcept { return links_; }
-
-    void partition(std::span<const std::vector<trace::node_id>> groups);
-    void partition(std::initializer_list<std::vector<trace::node_id>> groups) {
-        partition(std::span(groups.begin(), groups.size()));
-    }
-
-    void cut(trace::node_id from, trace::node_id to);
-
-    void hold(trace::node_id from, trace::node_id to);
-    void release(trace::node_id from, trace::node_id to);
-
-    void heal();
-
-    void record_to(trace::trace* recorder);
-    [[nodiscard]] trace::trace* recorder() const noexcept { return events_.recorder(); }
-
-    [[nodiscard]] std::uint64_t hash() const noexcept { return events_.hash(); }
-
-    void observe(std::uint64_t value) noexcept { events_.observe(value); }
-
-    void note(std::string_view text) {
-        events_.tell(trace::trace_kind::fault, trace::no_node, text);
-    }
-
-private:
-    template <class>
-    friend class network;
-
-    trace::node_id add_machine(std::string_view name,
-                               callback<detail::program*(node&)> make_program);
-    void forget(const detail::any_network& c);
-    void on_event(std::uint64_t token) override;
-    void tell_links();
-    void change_link(trace::node_id from, trace::node_id to, links::state s, std::string_view what);
-    void release_held(trace::node_id from, trace::node_id to);
-    void correct_clock(trace::node_id id, ntp_discipline how, std::uint64_t number);
-
-    wall_time start_;
-    detail::world_events events_;
-    detail::slot_table<callback<void()>> callbacks_;
-    std::vector<node*> nodes_;
-    std::vector<detail::any_network*> networks_;
-    sim::links links_;
-
-    std::vector<std::uint32_t> part_of_;
-    rng clocks_random_;
-
-    hash_key hash_key_;
-
-    std::vector<std::uint64_t> disciplines_;
-};
-
-namespace detail {
-
-class any_network : public event_target {
-public:
-
-    virtual void on_release(trace::node_id from, trace::node_id to) = 0;
-
-    virtual void on_end_of_world() noexcept = 0;
-
-protected:
-    ~any_network() = default;
-};
-
-template <class Object>
-class program_of final : public program {
-public:
-    template <class... Arguments>
-    explicit program_of(Arguments&&... arguments)
-        : object_(std::forward<Arguments>(arguments)...) {}
-    [[nodiscard]] void* object() noexcept override { return &object_; }
-    [[nodiscard]] const coterie::detail::type_tag& type() const noexcept override {
-        return coterie::detail::tag_of<Object>;
-    }
-
-private:
-    Object object_;
-};
-
-}
-
-template <class Program, class... Arguments>
-    requires std::constructible_from<Program, node&, std::remove_reference_t<Arguments>&...>
-trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
-    using kept = std::tuple<Arguments...>;
-    return add_machine(
-        name,
-        [kept =
-             kept(std::forward<Arguments>(arguments)...)](node& self) mutable -> detail::program* {
-            return std::apply(
-                [&](auto&... each) { return new detail::program_of<Program>(self, each...); },
-                kept);
-        });
-}
-
-template <std::invocable<node&> Start>
-trace::node_id world::add(std::string_view name, Start start) {
-    using result = std::invoke_result_t<Start&, node&>;
-    return add_machine(name, [start = std::move(start)](node& self) mutable -> detail::program* {
-        if constexpr (std::is_void_v<result>) {
-            start(self);
-
-            return new detail::program_of<nothing>();
-        } else {
-            return new detail::program_of<result>(start(self));
-        }
-    });
-}
-
-template <class T>
-T* world::program(trace::node_id id) {
-    detail::program* const p = at(id).program_;
-    if (p == nullptr) return nullptr;
-    COTERIE_ASSERT(coterie::detail::is_tag_of<T>(p->type()));
-    return static_cast<T*>(p->object());
-}
-
-template <class T, std::invocable<T&> F>
-bool world::on(trace::node_id id, F&& f) {
-    node& n = at(id);
-    if (!n.is_up()) return false;
-    T* const object = program<T>(id);
-    const hash_key_scope scope(hash_key_);
-    n.run([&] { std::forward<F>(f)(*object); });
-    return true;
-}
-
-template <std::predicate Condition>
-bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
-    const steady_time end = saturating_add(now(), limit);
-    while (!condition()) {
-        if (!events_.has_one_until(end)) {
-            events_.skip_to(end);
-            return condition();
-        }
-        step();
-    }
-    return true;
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL world::~world() {
-    for (node* n : nodes_) delete n;
-    for (detail::any_network* n : networks_) n->on_end_of_world();
-}
-
-COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
-    std::erase(networks_, &c);
-    events_.forget(c);
-    const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
-    for (node* n : nodes_) {
-        std::erase_if(n->deferred_, is_its);
-        std::erase_if(n->unsent_, is_its);
-    }
-}
-
-COTERIE_DETAIL_DECL trace::node_id world::add_machine(
-    std::string_view name, callback<detail::program*(node&)> make_program) {
-    const trace::node_id id = node_count();
-    const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
-    const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
-    node* const n = new node(*this, events_, id, name, clock, seed());
-    nodes_.push_back(n);
-    disciplines_.push_back(0);
-    links_.set_node_count(node_count());
-    if (recorder() != nullptr) recorder()->name_node(id, name);
-    n->make_program_ = std::move(make_program);
-    const hash_key_scope scope(hash_key_);
-    n->start();
-    return id;
-}
-
-COTERIE_DETAIL_DECL std::optional<trace::node_id> world::find(
-    std::string_view name) const noexcept {
-    for (const node* n : nodes_)
-        if (n->name() == name) return n->id();
-    return {};
-}
-
-COTERIE_DETAIL_DECL void world::at(steady_time when, callback<void()> f) {
-    events_.push(std::max(when, now()), {this, callbacks_.put(std::move(f))});
-}
-
-COTERIE_DETAIL_DECL void world::on_event(std::uint64_t token) {
-    callback<void()> f = callbacks_.take(static_cast<std::uint32_t>(token));
-    events_.run("the simulation", f, [] {});
-}
-
-COTERIE_DETAIL_DECL void world::run_until(steady_time when) {
-    while (events_.has_one_until(when)) step();
-    events_.skip_to(std::max(now(), when));
-}
-
-COTERIE_DETAIL_DECL void world::crash(trace::node_id id) { at(id).crash(); }
-
-COTERIE_DETAIL_DECL void world::restart(trace::node_id id) {
-    node& n = at(id);
-    if (n.running_) {
-
-        n.crash();
-        return after(std::chrono::nanoseconds(0), [this, id] { restart(id); });
-    }
-    n.crash();
-    const hash_key_scope scope(hash_key_);
-    n.start();
-}
-
-COTERIE_DETAIL_DECL void world::pause(trace::node_id id) { at(id).halt(node_state::paused); }
-
-COTERIE_DETAIL_DECL void world::suspend(trace::node_id id) { at(id).halt(node_state::suspended); }
-
-COTERIE_DETAIL_DECL void world::resume(trace::node_id id) { at(id).resume(); }
-
-COTERIE_DETAIL_DECL void world::set_drift(trace::node_id id, drift error) {
-    at(id).clock_.set_drift(now(), error);
-    at(id).arm();
-}
-
-COTERIE_DETAIL_DECL void world::step_clock(trace::node_id id, std::chrono::nanoseconds by) {
-    at(id).clock_.step(by);
-}
-
-COTERIE_DETAIL_DECL void world::set_clock(trace::node_id id, wall_time to) {
-    at(id).clock_.set_wall(now(), to);
-}
-
-COTERIE_DETAIL_DECL void world::freeze_clock(trace::node_id id) { at(id).clock_.freeze(now()); }
-
-COTERIE_DETAIL_DECL void world::thaw_clock(trace::node_id id) {
-    at(id).clock_.unfreeze(now());
-    at(id).arm();
-}
-
-COTERIE_DETAIL_DECL void world::discipline_clock(trace::node_id id, const ntp_discipline& how) {
-    COTERIE_DETAIL_REQUIRE_VALID(how);
-    correct_clock(id, how, ++disciplines_[id]);
-}
-
-COTERIE_DETAIL_DECL void world::correct_clock(trace::node_id id, ntp_discipline how,
-                                              std::uint64_t number) {
-    if (disciplines_[id] != number) return;
-    node& n = at(id);
-    const auto bound = how.precision.count();
-    const std::chrono::nanoseconds wrong(uniform_between(clocks_random_, -bound, bound));
-    const std::chrono::nanoseconds ahead =
-        detail::clamped_sum(n.wall_now().time_since_epoch(),
-                            detail::clamped_sum(wrong, -wall_now().time_since_epoch()));
-    if (!n.clock_.frozen()) n.clock_.correct(now(), ahead, how);
-    n.arm();
-    if (how.interval == no_limit) return;
-    after(how.interval, [this, id, how, number] { correct_clock(id, how, number); });
-}
-
-COTERIE_DETAIL_DECL void world::partition(std::span<const std::vector<trace::node_id>> groups) {
-    part_of_ = links_.partition(groups);
-    std::string text = "partition";
-    for (const auto& group : groups) {
-        if (&group != groups.data()) text += " |";
-        for (const trace::node_id id : group) (text += ' ') += at(id).name();
-    }
-    events_.tell(trace::trace_kind::fault, trace::no_node, text);
-    tell_links();
-}
-
-COTERIE_DETAIL_DECL void world::change_link(trace::node_id from, trace::node_id to, links::state s,
-                                            std::string_view what) {
-    links_.set_state(from, to, s);
-    std::string text(what);
-    ((((text += ' ') += at(from).name()) += " -> ")) += at(to).name();
-    events_.tell(trace::trace_kind::fault, trace::no_node, text);
-    tell_links();
-}
-
-COTERIE_DETAIL_DECL void world::cut(trace::node_id from, trace::node_id to) {
-    change_link(from, to, links::state::cut, "cut");
-}
-
-COTERIE_DETAIL_DECL void world::hold(trace::node_id from, trace::node_id to) {
-    change_link(from, to, links::state::held, "hold");
-}
-
-COTERIE_DETAIL_DECL void world::release(trace::node_id from, trace::node_id to) {
-    change_link(from, to, links::state::open, "release");
-    release_held(from, to);
-}
-
-COTERIE_DETAIL_DECL void world::heal() {
-    links_.heal();
-    part_of_.clear();
-    events_.tell(trace::trace_kind::fault, trace::no_node, "heal");
-    tell_links();
-    for (trace::node_id from = 0; from < node_count(); ++from)
-        for (trace::node_id to = 0; to < node_count(); ++to) release_held(from, to);
-}
-
-COTERIE_DETAIL_DECL void world::release_held(trace::node_id from, trace::node_id to) {
-    for (detail::any_network* n : networks_) n->on_release(from, to);
-}
-
-COTERIE_DETAIL_DECL void world::record_to(trace::trace* recorder) {
-    events_.record_to(recorder);
-    if (recorder == nullptr) return;
-    for (const node* n : nodes_) recorder->name_node(n->id(), n->name());
-}
-
-COTERIE_DETAIL_DECL void world::tell_links() {
-    if (recorder() == nullptr) return;
-    const auto part = [&](trace::node_id id) { return id < part_of_.size() ? part_of_[id] : 0; };
-    std::vector<trace::blocked_link> blocked;
-    for (trace::node_id from = 0; from < node_count(); ++from)
-        for (trace::node_id to = 0; to < node_count(); ++to)
-            if (part(from) == part(to) && links_.state_of(from, to) == links::state::cut)
-                blocked.push_back({from, to});
-    recorder()->separate(now(), part_of_, blocked);
-}
-
-COTERIE_DETAIL_DECL world::world(std::uint64_t seed, const world_options& options)
-    : start_(options.start), events_(seed), clocks_random_(seed, "clocks") {
-    rng keys(seed, "hash key");
-    hash_key_ = {keys(), keys()};
-}
-
-#endif
-
-}
-
-// <coterie/sim/network.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-template <class Message>
-struct envelope {
-    trace::node_id from;
-    Message message;
-};
-
-template <class Message>
-class network final : detail::any_network {
-public:
-
-    static constexpr std::size_t mailbox_limit = 4096;
-
-    static constexpr std::chrono::seconds break_time{1};
-
-    explicit network(world& w, std::string_view name = "network", channel kind = channel::datagram)
-        : world_(&w), random_(w.random(name)), is_stream_(kind == channel::stream) {
-        w.networks_.push_back(this);
-    }
-    network(const network&) = delete;
-    network& operator=(const network&) = delete;
-    ~network() {
-        if (world_ != nullptr) world_->forget(*this);
-    }
-
-    void send(node& from, trace::node_id to, Message m);
-
-    void broadcast(node& from, const Message& m) {
-        for (trace::node_id to = 0; to < world_->node_count(); ++to)
-            if (to != from.id()) send(from, to, m);
-    }
-
-    void on_message(node& self, callback<void(trace::node_id, const Message&)> handler) {
-        mailbox& box = mailbox_of(self);
-        box.handler = std::move(handler);
-        while (box.handler && !box.waiting.empty()) {
-            const envelope<Message> next = std::move(box.waiting.front());
-            box.waiting.pop_front();
-            box.handler(next.from, next.message);
-        }
-    }
-
-    void on_return(node& self, callback<void(trace::node_id, const Message&)> handler) {
-        mailbox_of(self).return_handler = std::move(handler);
-    }
-
-    [[nodiscard]] std::uint64_t waiting(trace::node_id from, trace::node_id to) const {
-        const auto found = pipes_.find({from, to});
-        return found == pipes_.end() ? 0 : found->second.waiting;
-    }
-
-    [[nodiscard]] auto receive(node& self) { return receiver<false>(*this, self); }
-
-    [[nodiscard]] auto receive(node& self, std::chrono::nanoseconds timeout) {
-        return receiver<true>(*this, self, timeout);
-    }
-
-    [[nodiscard]] std::size_t in_flight() const noexcept { return flights_.size(); }
-
-private:
-    struct flight {
-        trace::node_id from;
-        trace::node_id to;
-        trace::message_number number;
-        Message message;
-
-        bool arrived = false;
-
-        bool returns = false;
-
-        bool is_unsent = false;
-    };
-
-    struct waiter {
-        virtual void take(envelope<Message> e) = 0;
-
-    protected:
-        ~waiter() = default;
-    };
-
-    struct mailbox {
-        std::uint64_t incarnation = 0;
-        callback<void(trace::node_id, const Message&)> handler;
-        callback<void(trace::node_id, const Message&)> return_handler;
-        std::deque<envelope<Message>> waiting;
-        detail::anchored<waiter> waiting_for;
-    };
-
-    struct pipe {
-        steady_time last_arrival;
-        steady_time busy_until;
-        std::uint64_t waiting = 0;
-    };
-
-    static constexpr std::chrono::milliseconds resend_time{200};
-    static constexpr int most_resends = 10;
-
-    template <bool Timed>
-    class receiver;
-
-    void on_event(std::uint64_t token) override;
-    void on_release(trace::node_id from, trace::node_id to) override;
-    void on_end_of_world() noexcept override { world_ = nullptr; }
-
-    void launch(trace::node_id from, trace::node_id to, trace::message_number number, Message m,
-                const link_profile& profile);
-    void launch_in_stream(flight f, link_profile profile);
-    void take_back(flight f);
-    bool corrupt(Message& m);
-    void hand_over(node& to, trace::node_id from, const Message& m);
-    void call(node& at, callback<void(trace::node_id, const Message&)> mailbox::* which,
-              trace::node_id peer, const Message& m);
-    void lose(flight f, std::string_view why) {
-        lose(f.from, f.to, f.number, why);
-        if (is_stream_) take_back(std::move(f));
-    }
-    void lose(trace::node_id from, trace::node_id to, trace::message_number number,
-              std::string_view why);
-    void tell(trace::trace_kind kind, trace::node_id at, trace::node_id peer,
-              trace::message_number number, const Message& m);
-    mailbox& mailbox_of(const node& self);
-    [[nodiscard]] static std::uint64_t size_of(const Message& m);
-
-    world* world_;
-    rng random_;
-    detail::slot_table<flight> flights_;
-    std::vector<std::uint32_t> held_;
-    std::vector<mailbox> mailboxes_;
-
-    std::map<std::pair<trace::node_id, trace::node_id>, pipe> pipes_;
-    bool is_stream_;
-};
-
-namespace detail {
-
-template <class Bytes, random_bit_generator G>
-void flip_bit(Bytes& bytes, G& random) {
-    if (std::size(bytes) == 0) return;
-    const auto bit = static_cast<std::size_t>(uniform_below(random, std::size(bytes) * 8));
-    auto& byte = bytes[bit / 8];
-    byte = static_cast<std::remove_reference_t<decltype(byte)>>(static_cast<unsigned char>(byte) ^
-                                                                1U << (bit % 8));
-}
-
-}
-
-template <class Message>
-void network<Message>::send(node& from, trace::node_id to, Message m) {
-    if (!from.is_alive() || to >= world_->node_count()) return;
-    if (!from.is_up()) {
-        if (is_stream_) pipes_[{from.id(), to}].waiting += size_of(m);
-        flight unsent{
-            .from = from.id(), .to = to, .number = 0, .message = std::move(m), .is_unsent = true};
-        return from.unsent_.push_back({this, flights_.put(std::move(unsent))});
-    }
-    const trace::message_number number = world_->events_.next_message();
-    if (world_->recorder() != nullptr) tell(trace::trace_kind::send, from.id(), to, number, m);
-    if (to == from.id()) {
-        static constexpr link_profile itself{.delay = latency()};
-        return launch(to, to, number, std::move(m), itself);
-    }
-    const link_profile& profile = world_->links_.profile(from.id(), to);
-    if (is_stream_) return launch_in_stream({from.id(), to, number, std::move(m)}, profile);
-    if (world_->links_.state_of(from.id(), to) == links::state::cut)
-        return lose(from.id(), to, number, "cut");
-    if (profile.loss > 0 && bernoulli(random_, profile.loss))
-        return lose(from.id(), to, number, "lost");
-    if (profile.corruption > 0 && bernoulli(random_, profile.corruption) && !corrupt(m))
-        return lose(from.id(), to, number, "corrupted");
-    if constexpr (std::copyable<Message>) {
-        if (profile.duplication > 0 && bernoulli(random_, profile.duplication))
-            launch(from.id(), to, number, m, profile);
-    }
-    launch(from.id(), to, number, std::move(m), profile);
-}
-
-template <class Message>
-void network<Message>::launch(trace::node_id from, trace::node_id to, trace::message_number number,
-                              Message m, const link_profile& profile) {
-    if (is_stream_) pipes_[{from, to}].waiting += size_of(m);
-    steady_time arrival = world_->now();
-    if (profile.bytes_per_second > 0) {
-        pipe& p = pipes_[{from, to}];
-        const double seconds =
-            static_cast<double>(size_of(m)) / static_cast<double>(profile.bytes_per_second);
-        p.busy_until = std::max(p.busy_until, arrival) +
-                       std::chrono::nanoseconds(static_cast<std::int64_t>(seconds * 1e9));
-        arrival = p.busy_until;
-    }
-    arrival = saturating_add(arrival, profile.delay.draw(random_));
-    if (profile.in_order) {
-        pipe& p = pipes_[{from, to}];
-        arrival = p.last_arrival = std::max(p.last_arrival, arrival);
-    }
-    world_->events_.push(arrival, {this, flights_.put({from, to, number, std::move(m)})});
-}
-
-template <class Message>
-void network<Message>::launch_in_stream(flight f, link_profile profile) {
-    if (world_->links_.state_of(f.from, f.to) == links::state::cut)
-        return lose(std::move(f), "cut");
-    steady_time& last = pipes_[{f.from, f.to}].last_arrival;
-    const double failure = profile.loss + profile.corruption;
-    for (int tries = 0; tries < most_resends && failure > 0 && bernoulli(random_, failure); ++tries)
-        last = saturating_add(std::max(last, world_->now()), resend_time);
-    profile.in_order = true;
-    launch(f.from, f.to, f.number, std::move(f.message), profile);
-}
-
-template <class Message>
-void network<Message>::take_back(flight f) {
-    f.returns = true;
-    world_->events_.push(world_->now() + break_time, {this, flights_.put(std::move(f))});
-}
-
-template <class Message>
-void network<Message>::on_event(std::uint64_t token) {
-    const auto slot = static_cast<std::uint32_t>(token);
-    if (flights_[slot].is_unsent) {
-
-        flight unsent = flights_.take(slot);
-        if (is_stream_) pipes_[{unsent.from, unsent.to}].waiting -= size_of(unsent.message);
-        return send(world_->at(unsent.from), unsent.to, std::move(unsent.message));
-    }
-    if (flights_[slot].returns) {
-        node& home = world_->at(flights_[slot].from);
-        if (home.defer(*this, token)) return;
-        const flight back = flights_.take(slot);
-        if (home.state() != node_state::down)
-            call(home, &mailbox::return_handler, back.to, back.message);
-        return;
-    }
-    const trace::node_id from = flights_[slot].from;
-    node& to = world_->at(flights_[slot].to);
-    const auto link = flights_[slot].arrived || from == to.id()
-                          ? links::state::open
-                          : world_->links_.state_of(from, to.id());
-    if (link == links::state::held) return held_.push_back(slot);
-    const bool is_asleep = to.state() == node_state::suspended && !is_stream_;
-    if (link == links::state::open && !is_asleep && to.defer(*this, token))
-        return void(flights_[slot].arrived = true);
-    flight arrived = flights_.take(slot);
-    if (is_stream_) pipes_[{from, to.id()}].waiting -= size_of(arrived.message);
-    if (link == links::state::cut) return lose(std::move(arrived), "cut");
-    if (to.state() == node_state::down) return lose(std::move(arrived), "down");
-    if (is_asleep) return lose(std::move(arrived), "suspended");
-    world_->observe(arrived.number << 16 ^ to.id());
-    if (world_->recorder() != nullptr)
-        tell(trace::trace_kind::receive, to.id(), from, arrived.number, arrived.message);
-    hand_over(to, from, arrived.message);
-}
-
-template <class Message>
-void network<Message>::hand_over(node& to, trace::node_id from, const Message& m) {
-    mailbox& box = mailbox_of(to);
-    if (box.handler) {
-        call(to, &mailbox::handler, from, m);
-    } else if (waiter* const first = box.waiting_for.release()) {
-        to.run([&] { first->take({from, m}); });
-    } else if (box.waiting.size() < mailbox_limit) {
-        box.waiting.push_back({from, m});
-    } else {
-        lose(from, to.id(), 0, "mailbox full");
-    }
-}
-
-template <class Message>
-void network<Message>::call(node& at,
-                            callback<void(trace::node_id, const Message&)> mailbox::* which,
-                            trace::node_id peer, const Message& m) {
-
-    callback<void(trace::node_id, const Message&)> handler = std::move(mailbox_of(at).*which);
-    if (!handler) return;
-    const std::uint64_t incarnation = at.incarnation();
-    at.run([&] { handler(peer, m); });
-    mailbox& after = mailbox_of(at);
-    if (at.incarnation() == incarnation && at.state() != node_state::down && !(after.*which))
-        after.*which = std::move(handler);
-}
-
-template <class Message>
-void network<Message>::on_release(trace::node_id from, trace::node_id to) {
-    std::erase_if(held_, [&](std::uint32_t slot) {
-        if (flights_[slot].from != from || flights_[slot].to != to) return false;
-        world_->events_.push(world_->now(), {this, slot});
-        return true;
-    });
-}
-
-template <class Message>
-bool network<Message>::corrupt(Message& m) {
-    if constexpr (detail::byte_message<Message>) {
-        detail::flip_bit(m, random_);
-        return true;
-    } else if constexpr (encodable<Message>) {
-        std::vector<std::byte> bytes = encode(m);
-        detail::flip_bit(bytes, random_);
-        auto damaged = decode<Message>(bytes);
-        if (!damaged.has_value()) return false;
-        m = *std::move(damaged);
-        return true;
-    } else {
-        return false;
-    }
-}
-
-template <class Message>
-std::uint64_t network<Message>::size_of(const Message& m) {
-    if constexpr (detail::byte_message<Message>)
-        return std::size(m);
-    else if constexpr (requires { m.wire_size(); })
-        return m.wire_size();
-    else if constexpr (encodable<Message>)
-        return encode(m).size();
-    else
-        return sizeof(Message);
-}
-
-template <class Message>
-void network<Message>::lose(trace::node_id from, trace::node_id to, trace::message_number number,
-                            std::string_view why) {
-    world_->observe(number);
-    if (world_->recorder() != nullptr)
-        world_->recorder()->record(world_->now(), trace::trace_kind::lose, from, to, number, why);
-}
-
-template <class Message>
-void network<Message>::tell(trace::trace_kind kind, trace::node_id at, trace::node_id peer,
-                            trace::message_number number, const Message& m) {
-    world_->recorder()->record(world_->now(), kind, at, peer, number, detail::describe_message(m));
-}
-
-template <class Message>
-auto network<Message>::mailbox_of(const node& self) -> mailbox& {
-    if (mailboxes_.size() <= self.id()) mailboxes_.resize(world_->node_count());
-    mailbox& box = mailboxes_[self.id()];
-    if (box.incarnation != self.incarnation()) {
-        box = mailbox{};
-        box.incarnation = self.incarnation();
-    }
-    return box;
-}
-
-template <class Message>
-template <bool Timed>
-class network<Message>::receiver final : waiter {
-public:
-    receiver(network& net, node& self, std::chrono::nanoseconds timeout = {})
-        : net_(net), self_(self), timeout_(timeout) {}
-    receiver(const receiver&) = delete;
-    receiver& operator=(const receiver&) = delete;
-    ~receiver() {
-        if (in_timer_) self_.cancel(timer_);
-    }
-
-    [[nodiscard]] bool await_ready() {
-        mailbox& box = net_.mailbox_of(self_);
-        if (box.waiting.empty()) return false;
-        got_.emplace(std::move(box.waiting.front()));
-        box.waiting.pop_front();
-        return true;
-    }
-    void await_suspend(std::coroutine_handle<> waiting) {
-        mailbox& box = net_.mailbox_of(self_);
-        COTERIE_ASSERT(!box.waiting_for && !box.handler);
-        box.waiting_for = detail::anchored<waiter>(*this, in_mailbox_);
-        waiting_ = waiting;
-        if constexpr (Timed)
-            timer_ = self_.after(timeout_, [me = detail::anchored(*this, in_timer_)]() mutable {
-                if (receiver* const waited = me.release()) waited->give_up();
-            });
-    }
-    auto await_resume() {
-        if constexpr (Timed)
-            return std::move(got_);
-        else
-            return *std::move(got_);
-    }
-
-private:
-    void take(envelope<Message> e) override {
-        got_.emplace(std::move(e));
-        if (in_timer_) self_.cancel(timer_);
-        waiting_.resume();
-    }
-    void give_up() {
-        in_mailbox_.release();
-        waiting_.resume();
-    }
-
-    network& net_;
-    node& self_;
-    std::chrono::nanoseconds timeout_;
-    timer_id timer_;
-    detail::anchor in_timer_;
-    detail::anchor in_mailbox_;
-    std::coroutine_handle<> waiting_;
-    std::optional<envelope<Message>> got_;
-};
-
-}
-
-// <coterie/sim/protocol_host.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-template <class Record>
-class journal {
-public:
-
-    [[nodiscard]] std::span<const Record> records() const noexcept { return records_; }
-
-    [[nodiscard]] std::size_t synced() const noexcept { return synced_; }
-
-    void append(Record r) { records_.push_back(std::move(r)); }
-
-    void sync() noexcept { synced_ = records_.size(); }
-
-    template <random_bit_generator G>
-    void crash(G&& g, double survival) {
-        while (synced_ < records_.size() && bernoulli(g, survival)) ++synced_;
-        records_.resize(synced_);
-    }
-
-private:
-    std::vector<Record> records_;
-    std::size_t synced_ = 0;
-};
-
-template <>
-class journal<void> {};
-
-namespace detail {
-
-template <class P>
-struct record_of {
-    using type = void;
-};
-template <persistent_protocol P>
-struct record_of<P> {
-    using type =
-        std::remove_cvref_t<decltype(std::declval<typename P::output&>().records[0].record)>;
-};
-
-template <class Event>
-struct event_of : std::type_identity<Event> {};
-template <class Event>
-struct event_of<outgoing_event<Event>> : std::type_identity<Event> {};
-
-}
-
-template <protocol P>
-    requires std::convertible_to<typename P::address, node_id> &&
-             std::convertible_to<node_id, typename P::address>
-class protocol_host {
-public:
-    using message = typename P::message;
-    using output = typename P::output;
-    using record = typename detail::record_of<P>::type;
-    using event = typename detail::event_of<typename decltype(output::events)::value_type>::type;
-
-    template <class Make>
-    protocol_host(node& self, network<message>& net, Make& make)
-        requires(!persistent_protocol<P>)
-        : self_(self), net_(net), protocol_(make(self)) {
-        begin();
-    }
-    template <class Make>
-    protocol_host(node& self, network<message>& net, journal<record>& log, Make& make)
-        requires persistent_protocol<P>
-        : self_(self), net_(net), log_(&log), protocol_(make(self, recovered(self, log))) {
-        begin();
-    }
-    protocol_host(const protocol_host&) = delete;
-    protocol_host& operator=(const protocol_host&) = delete;
-
-    [[nodiscard]] const P& protocol() const noexcept { return protocol_; }
-
-    void call(callback<void(P&, steady_time, output&)> f) {
-        if (writing_) return waiting_.push_back(std::move(f));
-        f(protocol_, self_.now(), out_);
-        carry_out();
-    }
-
-    void on_event(callback<void(const event&)> handler) { handler_ = std::move(handler); }
-
-private:
-    static std::span<const record> recovered(node& self, journal<record>& log)
-        requires persistent_protocol<P>
-    {
-        log.crash(self.random(), self.disk().profile().survival);
-        return log.records();
-    }
-
-    void begin() {
-        net_.on_message(self_, [this](node_id from, const message& m) {
-            call([from, m](P& p, steady_time now, output& out) {
-                (void)p.receive(static_cast<typename P::address>(from), m, now, out);
-            });
-        });
-        call([](P& p, steady_time now, output& out) { p.start(now, out); });
-    }
-
-    void carry_out() {
-        if constexpr (persistent_protocol<P>) {
-            if (!out_.records.empty()) return write();
-        }
-        finish();
-    }
-
-    void write() {
-        writing_ = true;
-        const persist_token last = out_.records.back().token;
-        for (auto& request : out_.records) log_->append(std::move(request.record));
-        self_.after(self_.disk().draw_sync_time(), [this, last] {
-            const double failure = self_.disk().profile().failure;
-            if (failure > 0 && bernoulli(self_.random(), failure))
-                return self_.world().crash(self_.id());
-            log_->sync();
-            writing_ = false;
-            finish();
-            call([last](P& p, steady_time now, output& out) { p.persisted(last, now, out); });
-            while (!writing_ && !waiting_.empty()) {
-                auto next = std::move(waiting_.front());
-                waiting_.pop_front();
-                call(std::move(next));
-            }
-        });
-    }
-
-    void finish() {
-        for (auto& m : out_.messages)
-            net_.send(self_, static_cast<node_id>(m.to), std::move(m.message));
-
-        output done = std::exchange(out_, output{});
-        if (handler_)
-            for (const event& e : done.events) handler_(e);
-        done.clear();
-        if (out_.messages.empty() && out_.events.empty()) out_ = std::move(done);
-        arm();
-    }
-
-    void arm() {
-        const std::optional<steady_time> due = protocol_.next_deadline();
-        if (due == armed_) return;
-        self_.cancel(timer_);
-        armed_ = due;
-        if (!due) return;
-        timer_ = self_.at(*due, [this] {
-            armed_.reset();
-            call([](P& p, steady_time now, output& out) { p.tick(now, out); });
-        });
-    }
-
-    node& self_;
-    network<message>& net_;
-    journal<record>* log_ = nullptr;
-    P protocol_;
-    output out_;
-    callback<void(const event&)> handler_;
-    std::deque<callback<void(P&, steady_time, output&)>> waiting_;
-    std::optional<steady_time> armed_;
-    timer_id timer_;
-    bool writing_ = false;
-};
-
-}
-
-// <coterie/sim/host.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct host_limits {
-
-    std::size_t max_datagram = 1400;
-
-    std::size_t max_message = std::size_t{16} << 20;
-
-    std::size_t max_queue = std::size_t{32} << 20;
-
-    std::size_t max_calls = host_traits().max_calls;
-
-    [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
-};
-
-namespace detail {
-
-struct host_packet {
-
-    std::vector<std::byte> bytes{};
-
-    std::string label{};
-    std::uint64_t boot = 0;
-    std::uint64_t stream = 0;
-    std::uint64_t position = 0;
-
-    [[nodiscard]] std::size_t wire_size() const noexcept { return bytes.size(); }
-    void append_to(std::string& out) const { out += label; }
-};
-
-}
-
-class host;
-
-class host_network {
-public:
-    explicit host_network(world& w, const host_limits& limits = {});
-    host_network(const host_network&) = delete;
-    host_network& operator=(const host_network&) = delete;
-    ~host_network();
-
-    template <std::invocable<coterie::host&> Run>
-    trace::node_id add(std::string_view name, Run run) {
-        return world_->add<host>(name, *this, std::move(run));
-    }
-
-private:
-    friend class host;
-
-    [[nodiscard]] std::optional<trace::node_id> find(std::string_view name);
-
-    world* world_;
-    host_limits limits_;
-    network<detail::host_packet> datagrams_;
-    network<detail::host_packet> streams_;
-
-    std::map<std::string, std::size_t, std::less<>> ids_;
-};
-
-class host final : public coterie::host {
-public:
-
-    template <std::invocable<coterie::host&> Run>
-    host(node& self, host_network& net, Run& run)
-
-        : host(
-              self, net, [&run](coterie::host& started) { run(started); },
-              std::array{self.random()(), self.random()()}) {}
-    host(const host&) = delete;
-    host& operator=(const host&) = delete;
-    ~host() override;
-
-    [[nodiscard]] node& machine() const noexcept { return self_; }
-
-    [[nodiscard]] steady_time now() const override { return self_.now(); }
-
-    [[nodiscard]] wall_time wall_now() const override { return self_.wall_now(); }
-
-    [[nodiscard]] std::string address() const override { return name(); }
-    bool learn(const std::string& peer, std::string_view address) override {
-        return address == peer;
-    }
-
-    void stop() { halt("the host was stopped"); }
-
-private:
-    using packet = detail::host_packet;
-    using program = callback<void(coterie::host&)>;
-
-    host(node& self, host_network& net, program run, const std::array<std::uint64_t, 2>& drawn);
-
-    struct outgoing_stream {
-        std::uint64_t number = 0;
-        std::uint64_t position = 0;
-        bool is_full = false;
-    };
-    struct incoming_stream {
-        std::uint64_t number = 0;
-        std::uint64_t position = 0;
-        bool is_refused = false;
-    };
-    struct peer_state {
-        outgoing_stream outgoing;
-        incoming_stream incoming;
-        std::uint64_t boot = 0;
-    };
-
-    static constexpr std::uint64_t refusal = ~std::uint64_t{0};
-
-    void begin();
-    void start(program& run);
-    void take(trace::node_id from, const packet& p);
-    void refuse(trace::node_id from, std::uint64_t stream);
-    bool take_in_order(trace::node_id from, const packet& p);
-    void take_back(trace::node_id to, const packet& p);
-    void break_stream(trace::node_id to, std::uint64_t stream);
-    void transmit(const std::string& to, channel via, std::span<const std::byte> bytes,
-                  std::string_view label) override;
-    void send_in_stream(trace::node_id to, packet p);
-    void wait_for_room(trace::node_id to);
-    void set_alarm(std::optional<steady_time> when) override;
-    expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
-    void write_group(group_commit& group,
-                     callback<void(const expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error& error) override;
-    void rethrow_later(callback<void()> rethrow) override;
-    void on_protocol_failure() override;
-    [[nodiscard]] host_traits traits() const override;
-
-    node& self_;
-    host_network& net_;
-    timer_id alarm_;
-    std::map<const group_commit*, timer_id> writes_;
-    std::map<trace::node_id, peer_state> peers_;
-    std::uint64_t streams_ = 0;
-    bool finds_no_room_ = false;
-
-    detail::anchor in_datagrams_;
-    detail::anchor in_streams_;
-    detail::anchor in_returns_;
-};
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL std::optional<trace::node_id> host_network::find(std::string_view name) {
-    if (const auto known = ids_.find(name); known != ids_.end())
-        return static_cast<trace::node_id>(known->second);
-    const std::optional<trace::node_id> id = world_->find(name);
-    if (id.has_value()) ids_[world_->at(*id).name()] = *id;
-    return id;
-}
-
-COTERIE_DETAIL_DECL void host::begin() {
-    wants_labels_ = self_.world().recorder() != nullptr;
-    net_.datagrams_.on_message(
-        self_, [me = detail::anchored(*this, in_datagrams_)](trace::node_id from, const packet& p) {
-            if (host* const there = me.get()) there->take(from, p);
-        });
-    net_.streams_.on_message(
-        self_, [me = detail::anchored(*this, in_streams_)](trace::node_id from, const packet& p) {
-            if (host* const there = me.get()) there->take(from, p);
-        });
-    net_.streams_.on_return(
-        self_, [me = detail::anchored(*this, in_returns_)](trace::node_id to, const packet& p) {
-            if (host* const there = me.get()) there->take_back(to, p);
-        });
-}
-
-COTERIE_DETAIL_DECL void host::take(trace::node_id from, const packet& p) {
-    const std::string& peer = self_.world().at(from).name();
-    if (p.position == refusal) return break_stream(from, p.stream);
-    if (p.stream != 0 && !take_in_order(from, p)) return;
-    if (p.stream != 0 && is_stopped()) return refuse(from, p.stream);
-    if (std::exchange(peers_[from].boot, p.boot) != p.boot) meet(peer);
-    const channel via = p.stream == 0 ? channel::datagram : channel::stream;
-    if (!receive(peer, via, p.bytes, traits().limits) && p.stream != 0) refuse(from, p.stream);
-}
-
-COTERIE_DETAIL_DECL bool host::take_in_order(trace::node_id from, const packet& p) {
-    incoming_stream& in = peers_[from].incoming;
-    if (in.number != p.stream) in = {.number = p.stream};
-    if (in.position != p.position) refuse(from, p.stream);
-    if (in.is_refused) return false;
-    ++in.position;
-    return true;
-}
-
-COTERIE_DETAIL_DECL void host::refuse(trace::node_id from, std::uint64_t stream) {
-    if (std::exchange(peers_[from].incoming.is_refused, true)) return;
-    net_.streams_.send(self_, from, {.stream = stream, .position = refusal});
-}
-
-COTERIE_DETAIL_DECL void host::take_back(trace::node_id to, const packet& p) {
-    if (p.position != refusal) return break_stream(to, p.stream);
-
-    if (peers_[to].incoming.number == p.stream && self_.world().at(to).state() != node_state::down)
-        net_.streams_.send(self_, to, {.stream = p.stream, .position = refusal});
-}
-
-COTERIE_DETAIL_DECL void host::break_stream(trace::node_id to, std::uint64_t stream) {
-    outgoing_stream& out = peers_[to].outgoing;
-    if (out.number != stream) return;
-    out = {};
-    change_stream(self_.world().at(to).name(), stream_state::broken);
-}
-
-COTERIE_DETAIL_DECL void host::transmit(const std::string& to, channel via,
-                                        std::span<const std::byte> bytes, std::string_view label) {
-    const std::optional<trace::node_id> peer = net_.find(to);
-    if (!peer.has_value() || is_stopped()) return;
-    packet p{.bytes = {bytes.begin(), bytes.end()}, .label = std::string(label), .boot = boot()};
-    if (via == channel::datagram && bytes.size() <= net_.limits_.max_datagram) {
-        net_.datagrams_.send(self_, *peer, std::move(p));
-    } else {
-        send_in_stream(*peer, std::move(p));
-    }
-}
-
-COTERIE_DETAIL_DECL void host::send_in_stream(trace::node_id to, packet p) {
-    if (p.bytes.size() > traits().max_message)
-        return change_stream(self_.world().at(to).name(), stream_state::too_large);
-    outgoing_stream& out = peers_[to].outgoing;
-    const std::uint64_t waiting = net_.streams_.waiting(self_.id(), to);
-    if (out.is_full || waiting + p.bytes.size() > net_.limits_.max_queue) {
-        if (!std::exchange(out.is_full, true)) wait_for_room(to);
-        return change_stream(self_.world().at(to).name(), stream_state::full);
-    }
-    if (out.number == 0) out.number = ++streams_ ^ boot();
-    p.stream = out.number;
-    p.position = out.position++;
-    net_.streams_.send(self_, to, std::move(p));
-}
-
-COTERIE_DETAIL_DECL void host::wait_for_room(trace::node_id to) {
-    after(std::chrono::milliseconds(10), [this, to] {
-        outgoing_stream& out = peers_[to].outgoing;
-        if (!out.is_full) return;
-        if (net_.streams_.waiting(self_.id(), to) > net_.limits_.max_queue / 2)
-            return wait_for_room(to);
-        out.is_full = false;
-        change_stream(self_.world().at(to).name(), stream_state::ready);
-    });
-}
-
-COTERIE_DETAIL_DECL void host::set_alarm(std::optional<steady_time> when) {
-    self_.cancel(alarm_);
-    if (when.has_value()) alarm_ = self_.at(*when, [this] { on_alarm(); });
-}
-
-COTERIE_DETAIL_DECL expected<any_record_log*, host_error> host::open_log(
-    const std::string& protocol_name) {
-
-    constexpr std::uint64_t around = 64 << 10;
-    const std::uint64_t largest =
-        std::clamp<std::uint64_t>(traits().max_message,
-                                  record_log_options().max_record_bytes - around,
-                                  coterie::detail::record_frame::max_size - around) +
-        around;
-    auto log =
-        record_log<disk>::open(self_.disk(), "records/" + protocol_name,
-                               {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
-    if (log.has_value()) return new record_log_on<disk>(*std::move(log));
-    if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
-    return unexpected(storage_error(log.error()));
-}
-
-COTERIE_DETAIL_DECL void host::write_group(
-    group_commit& group, callback<void(const expected<void, record_log_error>&)> done) {
-    expected<void, record_log_error> written = group.write();
-    writes_[&group] =
-        self_.after(self_.disk().draw_sync_time(),
-                    [&group, written = std::move(written), done = std::move(done)]() mutable {
-                        if (written.has_value()) written = group.sync();
-                        done(written);
-                    });
-}
-
-COTERIE_DETAIL_DECL void host::start(program& run) {
-#ifdef __cpp_exceptions
-    try {
-        run(*this);
-    } catch (const bad_expected_access<host_error>&) {
-        if (!finds_no_room_) throw;
-    }
-#else
-    run(*this);
-#endif
-    if (!finds_no_room_) return;
-    world& w = self_.world();
-    w.crash(self_.id());
-    w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
-        if (w.at(id).state() == node_state::down) w.restart(id);
-    });
-}
-
-COTERIE_DETAIL_DECL host_network::host_network(world& w, const host_limits& limits)
-    : world_(&w),
-      limits_(limits),
-      datagrams_(w, "datagrams"),
-      streams_(w, "streams", channel::stream) {}
-
-COTERIE_DETAIL_DECL host_network::~host_network() = default;
-
-COTERIE_DETAIL_DECL host::host(node& self, host_network& net, program run,
-                               const std::array<std::uint64_t, 2>& drawn)
-    : coterie::host(self.name(), drawn[1], rng(drawn[0])), self_(self), net_(net) {
-    begin();
-    start(run);
-}
-
-COTERIE_DETAIL_DECL host::~host() {
-    self_.cancel(alarm_);
-    for (const auto& [group, wait] : writes_) self_.cancel(wait);
-    end_protocols();
-}
-
-COTERIE_DETAIL_DECL void host::on_storage_failure(const record_log_error& error) {
-
-    if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
-    self_.world().crash(self_.id());
-}
-
-COTERIE_DETAIL_DECL void host::rethrow_later(callback<void()> rethrow) {
-    self_.rethrow_later(std::move(rethrow));
-}
-
-COTERIE_DETAIL_DECL void host::on_protocol_failure() { self_.note(failure()); }
-
-COTERIE_DETAIL_DECL host_traits host::traits() const {
-    const std::size_t most = std::min(net_.limits_.max_message, net_.limits_.max_queue);
-    return {.boot = boot(),
-            .max_message = most,
-            .limits = coterie::detail::limits_for_messages(most),
-            .max_calls = net_.limits_.max_calls};
-}
-
-#endif
-
-}
-#include <set>
-
-// <coterie/sim/nemesis.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-class nemesis {
-public:
-    explicit nemesis(world& w);
-
-    bool apply(const fault& f);
-
-private:
-    bool apply_to_link(const fault& f, trace::node_id from, trace::node_id to);
-    void apply_to_node(const fault& f, trace::node_id id);
-    void apply_to_clock(const fault& f, trace::node_id id);
-    void set_clock(const fault& f, trace::node_id id);
-    void apply_to_disk(const fault& f, trace::node_id id);
-    void apply_to_all(const fault& f);
-    void partition(const std::vector<std::vector<std::string>>& groups);
-    void calm();
-
-    template <class Use>
-    void for_each_link(Use use) {
-        for (trace::node_id from = 0; from < world_->node_count(); ++from)
-            for (trace::node_id to = 0; to < world_->node_count(); ++to) use(from, to);
-    }
-    void make_link_well(trace::node_id from, trace::node_id to);
-    void make_disk_well(trace::node_id id);
-
-    world* world_;
-    trace::node_id nodes_;
-
-    std::vector<link_profile> links_;
-    std::vector<disk_profile> disks_;
-
-    std::set<trace::node_id> wrong_clocks_;
-};
-
-void run_script(world& w, fault_script script);
-
-namespace detail {
-
-constexpr bool is_told_by_world(fault_kind kind) noexcept {
-    switch (kind) {
-        case fault_kind::partition:
-        case fault_kind::heal:
-        case fault_kind::cut:
-        case fault_kind::hold:
-        case fault_kind::release:
-        case fault_kind::crash:
-        case fault_kind::restart:
-        case fault_kind::pause:
-        case fault_kind::suspend:
-        case fault_kind::resume: return true;
-        default: return false;
-    }
-}
-
-}
-
-namespace detail {
-
-class script_runner {
-public:
-    script_runner(world& w, fault_script script)
-        : world_(&w), nemesis_(w), script_(std::move(script)) {}
-
-    void wait() && {
-        if (next_ == script_.faults.size()) return;
-        world& w = *world_;
-        const steady_time due(script_.faults[next_].at);
-        w.at(due, std::move(*this));
-    }
-    void operator()() {
-        nemesis_.apply(script_.faults[next_++]);
-        std::move(*this).wait();
-    }
-
-private:
-    world* world_;
-    nemesis nemesis_;
-    fault_script script_;
-    std::size_t next_ = 0;
-};
-
-}
-
-inline void run_script(world& w, fault_script script) {
-    detail::sort_by_time(script.faults);
-    detail::script_runner(w, std::move(script)).wait();
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count()) {
-    for_each_link([&](trace::node_id from, trace::node_id to) {
-        links_.push_back(w.links().profile(from, to));
-    });
-    for (trace::node_id id = 0; id < nodes_; ++id) disks_.push_back(w.at(id).disk().profile());
-}
-
-COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
-    const std::optional<trace::node_id> node = world_->find(f.node);
-    const std::optional<trace::node_id> to = world_->find(f.to);
-    if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
-    if (!detail::is_told_by_world(f.kind)) {
-        std::string what;
-        f.append_what(what);
-        world_->note(what);
-    }
-    if (node && to) return apply_to_link(f, *node, *to);
-    if (node)
-        apply_to_node(f, *node);
-    else
-        apply_to_all(f);
-    return true;
-}
-
-COTERIE_DETAIL_DECL bool nemesis::apply_to_link(const fault& f, trace::node_id from,
-                                                trace::node_id to) {
-    links& all = world_->links();
-    switch (f.kind) {
-        case fault_kind::cut: world_->cut(from, to); break;
-        case fault_kind::hold: world_->hold(from, to); break;
-        case fault_kind::release: world_->release(from, to); break;
-        case fault_kind::link_well: make_link_well(from, to); break;
-        default: all.set_profile(from, to, f.change.applied_to(all.profile(from, to))); break;
-    }
-    return true;
-}
-
-COTERIE_DETAIL_DECL void nemesis::apply_to_node(const fault& f, trace::node_id id) {
-    switch (f.kind) {
-        case fault_kind::crash: world_->crash(id); break;
-        case fault_kind::restart: world_->restart(id); break;
-        case fault_kind::resume: world_->resume(id); break;
-        case fault_kind::pause:
-        case fault_kind::suspend:
-            f.kind == fault_kind::pause ? world_->pause(id) : world_->suspend(id);
-            if (f.amount.count() > 0) world_->after(f.amount, [w = world_, id] { w->resume(id); });
-            break;
-        case fault_kind::step:
-        case fault_kind::drift:
-        case fault_kind::freeze:
-        case fault_kind::thaw: apply_to_clock(f, id); break;
-        case fault_kind::clock_offset:
-        case fault_kind::clock_reset: set_clock(f, id); break;
-        default: apply_to_disk(f, id); break;
-    }
-}
-
-COTERIE_DETAIL_DECL void nemesis::apply_to_clock(const fault& f, trace::node_id id) {
-    switch (f.kind) {
-        case fault_kind::step: world_->step_clock(id, f.amount); break;
-        case fault_kind::drift: world_->set_drift(id, f.rate); break;
-        case fault_kind::freeze:
-            world_->freeze_clock(id);
-            if (f.amount.count() > 0)
-                world_->after(f.amount, [w = world_, id] { w->thaw_clock(id); });
-            break;
-        default: world_->thaw_clock(id); break;
-    }
-}
-
-COTERIE_DETAIL_DECL void nemesis::set_clock(const fault& f, trace::node_id id) {
-    const bool is_reset = f.kind == fault_kind::clock_reset;
-    world_->set_clock(id, is_reset ? wall_time() : world_->wall_now());
-    if (!is_reset) world_->step_clock(id, f.offset);
-    wrong_clocks_.insert(id);
-    if (f.amount.count() > 0)
-        world_->after(f.amount, [w = world_, id] { w->set_clock(id, w->wall_now()); });
-}
-
-COTERIE_DETAIL_DECL void nemesis::apply_to_disk(const fault& f, trace::node_id id) {
-    disk& d = world_->at(id).disk();
-    disk_profile profile = d.profile();
-    switch (f.kind) {
-        case fault_kind::disk_corrupt: return d.corrupt(f.file);
-        case fault_kind::disk_misdirect: return d.misdirect(f.file);
-        case fault_kind::disk_wipe: return d.wipe();
-        case fault_kind::disk_well: return make_disk_well(id);
-        case fault_kind::disk_full: profile.capacity = 0; break;
-        case fault_kind::disk_slow: profile.sync = latency::uniform(f.sync.low, f.sync.high); break;
-        default: profile.failure = f.failing.value(); break;
-    }
-    d.set_profile(profile);
-}
-
-COTERIE_DETAIL_DECL void nemesis::apply_to_all(const fault& f) {
-    links& all = world_->links();
-    switch (f.kind) {
-        case fault_kind::partition: return partition(f.groups);
-        case fault_kind::heal: return world_->heal();
-        case fault_kind::links:
-            return for_each_link([&](trace::node_id from, trace::node_id to) {
-                all.set_profile(from, to, f.change.applied_to(all.profile(from, to)));
-            });
-        case fault_kind::links_well:
-            return for_each_link(
-                [&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
-        case fault_kind::calm: return calm();
-        default: COTERIE_ASSERT(false);
-    }
-}
-
-COTERIE_DETAIL_DECL void nemesis::partition(const std::vector<std::vector<std::string>>& groups) {
-    std::vector<std::vector<trace::node_id>> found;
-    for (const auto& group : groups) {
-        found.emplace_back();
-        for (const std::string& name : group)
-            if (const auto id = world_->find(name)) found.back().push_back(*id);
-        if (found.back().empty()) found.pop_back();
-    }
-    world_->partition(found);
-}
-
-COTERIE_DETAIL_DECL void nemesis::calm() {
-    world_->heal();
-    for_each_link([&](trace::node_id from, trace::node_id to) { make_link_well(from, to); });
-    for (trace::node_id id = 0; id < world_->node_count(); ++id) {
-        make_disk_well(id);
-        world_->thaw_clock(id);
-        world_->set_drift(id, {});
-        if (wrong_clocks_.erase(id) > 0) world_->set_clock(id, world_->wall_now());
-        world_->resume(id);
-        if (world_->at(id).state() == node_state::down) world_->restart(id);
-    }
-}
-
-COTERIE_DETAIL_DECL void nemesis::make_link_well(trace::node_id from, trace::node_id to) {
-    const bool known = from < nodes_ && to < nodes_;
-    world_->links().set_profile(from, to,
-                                known ? links_[std::size_t{from} * nodes_ + to] : link_profile{});
-}
-
-COTERIE_DETAIL_DECL void nemesis::make_disk_well(trace::node_id id) {
-    world_->at(id).disk().set_profile(id < nodes_ ? disks_[id] : disk_profile{});
-}
-
-#endif
 
 }
 

@@ -16,11 +16,13 @@ import headers
 TARGET = headers.ROOT / "single_include" / "coterie.hpp"
 COMMAND = "python3 tools/amalgamate.py"
 
-# The adapters that the README's programs use, each with the condition under which it is compiled.
+# What the first programs use beyond the modules' headers, each with the condition under which it is compiled.
 ADAPTERS = {
     "adapt/print": "!defined(COTERIE_WITHOUT_ADAPT)",
     "adapt/with_retry": "!defined(COTERIE_WITHOUT_ADAPT)",
     "adapt/retry_on": "(!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))",
+    "sim/test": "defined(COTERIE_WITH_SIM_TEST)",
+    "adapt/sim_retry": "defined(COTERIE_WITH_SIM_TEST)",
 }
 
 # A comment, or what may hold the characters of one. A digit separator is no quote.
@@ -45,6 +47,7 @@ ABOUT = """\
 // It holds what <coterie/coterie.hpp> holds, and adapt/print.hpp and adapt/retry_on.hpp unless
 // COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another room:
 {macros}
+//     #define COTERIE_WITH_SIM_TEST
 //
 {licence}
 """

@@ -25,7 +25,7 @@ BARRED = {
 
 # Headers of the system, wherever there is no standard way.
 SYSTEM = {
-    "bcrypt.h", "errno.h", "fcntl.h", "pthread.h", "sys/mman.h", "sys/random.h", "sys/single_threaded.h",
+    "bcrypt.h", "errno.h", "fcntl.h", "pthread.h", "signal.h", "sys/mman.h", "sys/random.h", "sys/single_threaded.h",
     "sys/timex.h", "sys/types.h", "time.h", "unistd.h", "windows.h",
 }
 
@@ -47,7 +47,7 @@ ROOMS = {
     "coordination": "core id retry consensus",
     "check": "core causality",
     "trace": "core causality",
-    "sim": "core causality trace",
+    "sim": "core causality check trace",
     "adapt": "core causality id placement quorum retry crdt membership replication consensus coordination "
              "check trace sim",
 }
@@ -179,6 +179,8 @@ IN_UMBRELLA = ("id", "causality", "crdt", "quorum", "retry", "core")
 NOT_IN_UMBRELLA = {f"core/{name}.hpp" for name in (
     "basic_host", "call_error", "callback_slot", "group_commit", "hash", "host", "host_status", "host_timer",
     "host_traits", "hosted", "record_log")}
+# sim.hpp says why it leaves these out.
+NOT_IN_SIM = {"sim/test.hpp", "sim/test_options.hpp", "sim/trial.hpp"}
 
 
 def check_umbrellas(names):
@@ -192,7 +194,7 @@ def check_umbrellas(names):
         yield f"{umbrella} {'is missing' if umbrella in wanted else 'is the header of no module'}"
     for umbrella in sorted(wanted & found):
         reached = headers.reached_from(umbrella)
-        for header in sorted(names - reached - set(FOREIGN.values())):
+        for header in sorted(names - reached - set(FOREIGN.values()) - NOT_IN_SIM):
             if f"{room_of(header)}.hpp" == umbrella and "/detail/" not in header:
                 yield f"{umbrella} does not include {header}"
     for header in sorted(names - headers.reached_from("coterie.hpp") - NOT_IN_UMBRELLA):

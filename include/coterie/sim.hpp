@@ -3,6 +3,9 @@
 
 // The whole simulated world, with the sweep of seeds, which has threads. Not a part of coterie.hpp: it is for
 // tests and experiments. Including just what you use compiles faster.
+//
+// Include sim/test.hpp by itself. It declares the namespaces `check`, `testing` and `Catch`, which could clash with
+// names in the programs that include this header.
 
 #include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/disk.hpp>

@@ -48,6 +48,7 @@
 #include <coterie/sim/clock_faults.hpp>
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/node_clock.hpp>
+#include <coterie/sim/test_options.hpp>
 
 #include "support/catch.hpp"
 #include "support/duration_options.hpp"
@@ -179,6 +180,7 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
     CHECK_NO_LIMIT(delay, sim::nemesis_profile{});
     CHECK_NO_LIMIT(step, sim::nemesis_profile{});
     CHECK_NO_LIMIT(sync, sim::nemesis_profile{});
+    CHECK_NO_LIMIT(timeout, sim::test_options{});
     CHECK_NO_LIMIT(interval, sim::ntp_discipline{});
     CHECK_NO_LIMIT(precision, sim::ntp_discipline{});
     CHECK_NO_LIMIT(step_above, sim::ntp_discipline{});

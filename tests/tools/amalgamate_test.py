@@ -111,6 +111,8 @@ class SingleHeader(unittest.TestCase):
         self.assertTrue(programs)
         for program in programs:
             text = re.sub(r"#include <coterie/.+>", SINGLE, program)
+            if "sim::test" in program:
+                text = f"#define COTERIE_WITH_SIM_TEST\n{text}"
             self.compiler("readme.cpp", text, f"-I{self.path / 'single'}", "-fsyntax-only")
 
     def test_adapters_can_be_left_out(self):

@@ -285,6 +285,11 @@ public:
     /// Returns the result that `verified` has announced, once. Errors: no_leader, no_cluster_id, node_stopped,
     /// unknown_request.
     expected<verification, verify_errc> take_verification(std::uint64_t number);
+    /// Hashes the whole state at once, as sim::test does. A service calls `verify_replicas`, which works in steps.
+    /// Returns: nothing if the node has stopped, is in no cluster yet, or has a backup or a comparison in flight.
+    [[nodiscard]] std::optional<replica_hash> hash_replica() {
+        return detail::replica_digest<basic_replicated>::at_once(*this);
+    }
 
     /// Begins to make a node a voter or a learner, or to remove it. Call it on the leader. See raft::change_members.
     result<std::uint64_t> change_member(change_kind what, std::string node, steady_time now,

@@ -151,6 +151,12 @@ protected:
     [[nodiscard]] bool is_durable() const noexcept;
     /// Returns false while a protocol asks a stopping host to wait, by its `bool may_stop_host() const`.
     [[nodiscard]] bool is_flushed() const;
+    /// Calls `use(name, replica_hash)` for each protocol that has a `hash_replica()`.
+    template <class Use>
+    void hash_replicas(Use use) {
+        for (detail::any_hosted* p : protocols_)
+            if (const auto hash = p->hash_replica()) use(p->name(), *hash);
+    }
     /// Refuses all calls from now on. Those in flight may still get their results.
     void refuse_calls(std::string reason);
     /// Ends the work of the host. It completes the calls in flight, and runs no timer and no protocol any more. It

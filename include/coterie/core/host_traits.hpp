@@ -40,6 +40,14 @@ struct host_traits {
     bool has_real_time = false;
 };
 
+/// A hash of the state of a replica. Replicas whose other members are equal must have equal hashes.
+struct replica_hash {
+    std::uint64_t cluster = 0;
+    std::uint64_t index = 0;  ///< the last entry that was applied
+    bool is_on_disk = false;  ///< Rows on disk and a state in memory are hashed differently.
+    std::uint64_t hash = 0;
+};
+
 namespace detail {
 
 /// Returns limits that admit a message of this size, with the memory for each byte that the defaults give to 16 MiB.

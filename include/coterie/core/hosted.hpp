@@ -24,6 +24,7 @@
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host_status.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/core/versioned_codec.hpp>
@@ -96,6 +97,7 @@ private:
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
     [[nodiscard]] virtual bool is_flushed() const = 0;
+    [[nodiscard]] virtual std::optional<replica_hash> hash_replica() = 0;
 
     /// The next deadline, and the place among the protocols of the host.
     using turn = std::pair<steady_time, std::size_t>;
@@ -195,6 +197,10 @@ private:
     [[nodiscard]] bool is_flushed() const override {
         if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
         return true;
+    }
+    [[nodiscard]] std::optional<replica_hash> hash_replica() override {
+        if constexpr (requires { protocol_.hash_replica(); }) return protocol_.hash_replica();
+        return std::nullopt;
     }
 
     // The protocol is started by the first call of any kind, so that the node's program can set a handler before.

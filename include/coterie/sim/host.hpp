@@ -152,6 +152,7 @@ public:
     void stop() { halt("the host was stopped"); }
 
 private:
+    friend class trial;
     using packet = detail::host_packet;
     using program = callback<void(coterie::host&)>;
 

@@ -25,8 +25,13 @@ digest_form disk_state::begin_digest(R& r) {
 }
 
 template <class R>
-std::optional<std::uint64_t> disk_state::continue_digest(R& r, [[maybe_unused]] std::size_t bytes) {
+std::optional<std::uint64_t> disk_state::continue_digest(R& r, std::size_t bytes) {
     if (!has_prefetched(digest_prefetch_)) return std::nullopt;
+    return digest_step(r, bytes);
+}
+
+template <class R>
+std::optional<std::uint64_t> disk_state::digest_step(R& r, [[maybe_unused]] std::size_t bytes) {
     state_store& store = store_of(r);
     std::optional<std::uint64_t> digest;
     if constexpr (requires { r.machine_.begin_state_digest(); })

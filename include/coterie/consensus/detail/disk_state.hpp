@@ -86,6 +86,9 @@ public:
     /// Hashes about so many bytes, if they are in the cache. Returns: the digest, at the end.
     template <class R>
     std::optional<std::uint64_t> continue_digest(R& r, std::size_t bytes);
+    /// Does the same without waiting for a prefetch.
+    template <class R>
+    std::optional<std::uint64_t> digest_step(R& r, std::size_t bytes);
 
 private:
     friend restorer;

@@ -6,6 +6,7 @@
 // The request and the responses are entries of the log. So all nodes hash the state at one index, and no new message is needed.
 // A node of b52dca7c takes each such entry for the time 0 with a session timeout above 146 years, which changes nothing.
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -16,6 +17,7 @@
 #include <coterie/consensus/detail/state_hash.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
@@ -75,6 +77,18 @@ public:
             (void)r.raft_.propose(entries, now, out);
         else
             (void)r.raft_.forward(entries, now, out);
+    }
+    static std::optional<replica_hash> at_once(R& r) {
+        // A store holds one digest in progress, which a task may be using.
+        if (r.stopped_by_ || r.raft_.cluster_id() == 0 || !r.tasks_.all.empty())
+            return std::nullopt;
+        replica_digest task(r, r.raft_.applied());
+        if constexpr (R::is_stored) {
+            while (!task.digest_ && r.machine_.store()->failure().empty())
+                task.digest_ = r.disk_.digest_step(r, ~std::size_t{0});
+        }
+        if (!task.digest_) return std::nullopt;
+        return replica_hash{r.raft_.cluster_id(), task.index_, r.is_on_disk(), *task.digest_};
     }
 
 private:

@@ -25,11 +25,16 @@ inline bool is_traffic(const trace::trace_event& e) {
 
 /// Returns for each event before `end` whether it is close to a fault or to the end.
 inline std::vector<bool> choose_events(const trace::trace& run, std::size_t end) {
-    // A message is two events. The failure gets half of the room, and the faults share the rest.
+    // A message is two events. The failure gets half of the room, and its causes share the rest.
     constexpr std::size_t room = 200;
-    std::vector<std::size_t> faults;
-    for (std::size_t i = 0; i < end; ++i)
-        if (!is_traffic(run[i]) && run[i].kind != trace::trace_kind::start) faults.push_back(i);
+    std::vector<std::size_t> causes;
+    std::vector<std::size_t> notes;
+    for (std::size_t i = 0; i < end; ++i) {
+        if (run[i].kind == trace::trace_kind::note) notes.push_back(i);
+        if (!is_traffic(run[i]) && run[i].kind != trace::trace_kind::start) causes.push_back(i);
+    }
+    // A few notes are the operations that shrinking has left, and many are a program's log.
+    if (notes.size() <= 10) causes.insert(causes.end(), notes.begin(), notes.end());
 
     std::vector<bool> is_chosen(end, end <= room);
     const auto choose_around = [&](std::size_t event, std::size_t reach) {
@@ -37,7 +42,7 @@ inline std::vector<bool> choose_events(const trace::trace& run, std::size_t end)
         for (std::size_t i = event - std::min(event, reach); i < last; ++i) is_chosen[i] = true;
     };
     choose_around(end, room / 2);
-    for (const std::size_t event : faults) choose_around(event, room / 4 / faults.size());
+    for (const std::size_t event : causes) choose_around(event, room / 4 / causes.size());
     return is_chosen;
 }
 

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Tests your service under crashes, partitions, bad clocks and bad disks, in one call.
+//
+//   EXPECT_TRUE(sim::test({.nodes = 3}, [](sim::trial& run) {
+//       sim::network<tags> net(run.world);
+//       run.add_nodes<replica>(net);
+//       run.play([&](trace::node_id id, int tag) { run.program<replica>(id).add(tag); });
+//       run.expect(run.program<replica>(0).state == run.program<replica>(1).state, "diverged");
+//   }));
+//
+// The body runs once for each seed, and again to shrink a failure. The call writes a scenario for sim/explore.hpp,
+// which remains the general form.
+
+#include <algorithm>
+#include <concepts>
+#include <cstdint>
+#include <cstdlib>
+#include <functional>
+#include <optional>
+#include <ostream>
+#include <span>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include <coterie/core/assert.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/hash_key.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/sim/detail/failure_diagram.hpp>
+#include <coterie/sim/detail/guarded_run.hpp>
+#include <coterie/sim/detail/message_text.hpp>
+#include <coterie/sim/detail/run_watch.hpp>
+#include <coterie/sim/detail/test_framework.hpp>
+#include <coterie/sim/detail/test_schedule.hpp>
+#include <coterie/sim/duration_text.hpp>
+#include <coterie/sim/explore.hpp>
+#include <coterie/sim/network.hpp>  // IWYU pragma: export
+#include <coterie/sim/node.hpp>     // IWYU pragma: export
+#include <coterie/sim/scenario_setup.hpp>
+#include <coterie/sim/shrink.hpp>
+#include <coterie/sim/task.hpp>          // IWYU pragma: export
+#include <coterie/sim/test_options.hpp>  // IWYU pragma: export
+#include <coterie/sim/trial.hpp>         // IWYU pragma: export
+#include <coterie/trace/node_id.hpp>     // IWYU pragma: export
+#include <coterie/trace/trace.hpp>
+
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+/// The result of a test, for `REQUIRE` or `EXPECT_TRUE`.
+struct [[nodiscard]] test_result {
+    /// The seed, the failure, the shrunk faults and the path of the diagram. It is empty if the test has passed.
+    std::string report{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    /// The run that has failed. There is none if the only problem is nondeterminism, or a bad COTERIE_SEED.
+    std::optional<found_failure> failure = std::nullopt;
+
+    /// Returns whether the test has passed.
+    explicit operator bool() const noexcept { return report.empty(); }
+
+    /// Writes "passed", or the first line of the report.
+    friend std::ostream& operator<<(std::ostream& out, const test_result& result) {
+        return out << (result ? "passed" : result.report.substr(0, result.report.find('\n')));
+    }
+};
+
+/// Runs `body(trial&)` with many seeds, and shrinks and draws the first failure.
+///
+/// It also checks that the failing seed, or else each of the first three, gives the same run twice. A run that hangs or
+/// crashes the process names its seed on stderr.
+template <std::invocable<trial&> Body>
+test_result test(const test_options& options, Body body);
+
+/// The scenario that test() runs. Give it to `replay` to keep a shrunk failure as a regression test.
+class test_scenario {
+public:
+    template <std::invocable<trial&> Body>
+    test_scenario(test_options options, Body body)
+        : options_(std::move(options)),
+          body_(std::move(body)),
+          in_framework_(&detail::in_framework<Body>) {
+        static_assert(std::is_void_v<std::invoke_result_t<Body&, trial&>>,
+                      "The result of the body would be ignored. Write run.expect(condition, text)");
+        COTERIE_DETAIL_REQUIRE_VALID(options_);
+    }
+
+    /// The functions of a `scenario`.
+    [[nodiscard]] scenario_setup setup(std::uint64_t seed) const;
+    [[nodiscard]] scenario_result run(const scenario_setup& setup, trace::trace* recorder) const;
+
+private:
+    scenario_result run_body(const scenario_setup& setup, trace::trace* recorder) const;
+
+    test_options options_;
+    std::function<void(trial&)> body_;
+    scenario_result (*in_framework_)(const std::string&, bool, callback<scenario_result()>);
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+inline scenario_setup test_scenario::setup(std::uint64_t seed) const {
+    return {.seed = seed,
+            .nodes = options_.nodes,
+            .operations = options_.operations,
+            .faults =
+                detail::draw_test_faults(options_.faults, options_.nodes, options_.clients, seed)};
+}
+
+inline scenario_result test_scenario::run(const scenario_setup& setup,
+                                          trace::trace* recorder) const {
+    const detail::hang_watch hang(setup.seed, options_.timeout);
+    const detail::crash_watch crash(setup.seed);
+    const std::string context =
+        detail::replay_advice(setup.seed) +
+        "for one short report, write run.expect(condition, \"what fails\") instead";
+    return in_framework_(context, options_.threads == 1, [&] { return run_body(setup, recorder); });
+}
+
+inline scenario_result test_scenario::run_body(const scenario_setup& setup,
+                                               trace::trace* recorder) const {
+    // Without this, the tables that the body makes would have another order in each process.
+    rng random(setup.seed, "hash key of the body");
+    const hash_key key{random(), random()};
+    const hash_key_scope scope(key);
+
+    trial current(options_, setup);
+    current.world.record_to(recorder);
+    const scenario_result thrown = detail::guarded_run([&] {
+        body_(current);
+        return scenario_result();
+    });
+    if (!thrown.passed) current.fail(thrown.failure);
+    current.expect(current.played_at_.has_value(), "invalid test: the body must call play");
+
+    scenario_result result = current.result_;
+    result.hash = current.world.hash();
+    result.events = current.world.events();
+    return result;
+}
+
+namespace detail {
+
+inline std::string describe_nondeterminism(std::uint64_t seed, const std::string& difference) {
+    return "seed " + std::to_string(seed) + " is not deterministic: " + difference +
+           "\nlook for rand(), a real clock, an address, or data that outlives a run\n";
+}
+
+/// Shrinks and draws a failure. Returns: the report, without its last line.
+inline std::string explain_failure(const test_scenario& s, found_failure& found,
+                                   const test_options& options) {
+    const std::uint64_t seed = found.setup.seed;
+    // Shrinking is meaningless if the same setup gives different runs.
+    const auto again = check_determinism(s, seed);
+    if (!again || again->hash != found.result.hash || !same_failure(*again, found.result)) {
+        const std::string difference =
+            again ? "its first run differs from later ones" : to_string(again.error());
+        return describe_found(found, "") + describe_nondeterminism(seed, difference);
+    }
+
+    // The body may name each node, and may expect that something was done.
+    const shrink_options limits{
+        .max_runs = options.shrink_runs, .min_nodes = options.nodes, .min_operations = 1};
+    found.shrunk = shrink(s, found.setup, found.result, limits);
+    const shrunk_failure& shrunk = found.shrunk;
+    std::string text = "seed " + std::to_string(seed) + " fails: " + shrunk.result.failure;
+    text += "\nshrunk from " + describe_size(found.setup) + " to:\n" + to_string(shrunk.setup);
+    if (options.diagram_directory.empty()) return text;
+
+    trace::trace recorder;
+    (void)s.run(shrunk.setup, &recorder);
+    // With a hash in the name, the tests of one directory do not overwrite each other's diagrams.
+    const std::string identity = text + std::to_string(recorder.hash());
+    const std::string name = "/failure-" + short_hash(std::as_bytes(std::span(identity))) + ".svg";
+    return text + draw_failure(recorder, shrunk.result, options.diagram_directory + name);
+}
+
+inline test_result run_test(const test_scenario& s, const test_options& options) {
+    seed_range seeds = options.seeds;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the library never changes the environment
+    if (const char* const text = std::getenv("COTERIE_SEED"); text != nullptr && *text != '\0') {
+        const auto seed = read_number(text, count_digits(text), ~std::uint64_t{0});
+        if (!seed || text[count_digits(text)] != '\0')
+            return {"COTERIE_SEED: expected a number such as 17, not \"" + std::string(text) +
+                    "\"\n"};
+        seeds = {.first = *seed, .count = 1};
+    }
+
+    test_result result{.failure = sweep(s, seeds, nullptr).run(options.threads).failure};
+    if (result.failure) {
+        result.report = explain_failure(s, *result.failure, options) +
+                        replay_advice(result.failure->setup.seed);
+        return result;
+    }
+    for (std::uint64_t nth = 0; nth < std::min<std::uint64_t>(seeds.count, 3); ++nth) {
+        const std::uint64_t seed = seeds.first + nth;
+        const auto again = check_determinism(s, seed);
+        if (again && again->passed) continue;
+        const std::string difference =
+            again ? "later runs fail: " + again->failure : to_string(again.error());
+        return {describe_nondeterminism(seed, difference) + replay_advice(seed)};
+    }
+    return result;
+}
+
+}  // namespace detail
+
+template <std::invocable<trial&> Body>
+test_result test(const test_options& options, Body body) {
+    test_result result = detail::run_test(test_scenario(options, std::move(body)), options);
+    detail::report(options.report, result.report);
+    return result;
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim

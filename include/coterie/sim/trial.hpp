@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// One run of a simulation test, as its body sees it. Include sim/test.hpp, which has an example.
+
+#include <algorithm>
+#include <chrono>
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include <coterie/check/history.hpp>
+#include <coterie/check/linearizable.hpp>
+#include <coterie/check/model.hpp>
+#include <coterie/check/verdict.hpp>
+#include <coterie/core/assert.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/sim/detail/test_schedule.hpp>
+#include <coterie/sim/fault.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/nemesis.hpp>
+#include <coterie/sim/scenario_setup.hpp>
+#include <coterie/sim/task.hpp>
+#include <coterie/sim/test_options.hpp>
+#include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
+
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+/// One run of a test. The body adds the nodes, calls `play` once, and checks the outcome. The first failure counts.
+///
+/// The programs of the nodes outlive the body, so their destructors must not use its local variables.
+class trial {
+    // The programs in `world` refer to these two, which must therefore be destroyed after it.
+    std::optional<host_network> hosts_;
+    callback<task<>(node&, int)> client_operation_;
+
+public:
+    /// The simulation of this run.
+    sim::world world;
+    /// The names of the nodes, without the clients.
+    const std::vector<std::string> names;
+
+    /// Returns the number of operations in this run, which shrinking lowers.
+    [[nodiscard]] int operations() const noexcept { return static_cast<int>(times_.size()); }
+
+    /// Runs a `Program(node&, arguments...)` on each node. Lvalues are passed by reference, and others are copied.
+    template <class Program, class... Arguments>
+    void add_nodes(Arguments&&... arguments) {
+        for (const std::string& name : names)
+            world.add<Program>(name, static_cast<Arguments>(arguments)...);
+    }
+    /// Calls `start(node&)`, a function or a coroutine, at each start of each node.
+    template <std::invocable<node&> Start>
+    void add_nodes(Start start) {
+        for (const std::string& name : names) world.add(name, start);
+    }
+    /// Runs a host on each node, and calls `start(coterie::host&)` at each of its starts.
+    template <std::invocable<coterie::host&> Start>
+    void add_hosts(Start start) {
+        if (!hosts_) hosts_.emplace(world);
+        for (const std::string& name : names) hosts_->add(name, start);
+    }
+    /// Has the clients share the operations, once `play` begins. Each awaits one `operation(self, number)` at a time.
+    void add_clients(callback<task<>(node&, int)> operation) {
+        client_operation_ = std::move(operation);
+    }
+
+    /// Returns the program of a node. Requires: the node is not down, as in its operation or after `play`.
+    template <class Program>
+    [[nodiscard]] Program& program(trace::node_id id) {
+        Program* const found = world.program<Program>(id);
+        COTERIE_ASSERT(found != nullptr &&
+                       "the node is down: ask world.program, which returns null then");
+        return *found;
+    }
+    /// Returns a protocol of a host. Requires: as `program`, and the host runs it.
+    template <hostable_protocol P>
+    [[nodiscard]] hosted<P>& protocol(trace::node_id id, std::string_view name) {
+        hosted<P>* const found = program<host>(id).find<P>(name);
+        COTERIE_ASSERT(found != nullptr && "the host runs no protocol of this name");
+        return *found;
+    }
+
+    /// Checks `holds()` after each event of `play` and `run_for`.
+    void always(std::string failure, callback<bool()> holds) {
+        invariants_.emplace_back(std::move(failure), std::move(holds));
+    }
+
+    /// Runs the faults and the operations, and then the calm. Afterwards it compares the replicas of Raft.
+    ///
+    /// It calls `operation(id, number)` for each number from 0 on, within a random node that is up. The times of faults
+    /// count from this call. A failure ends the body by an exception; without exceptions the run goes on.
+    void play(callback<void(trace::node_id, int)> operation = {});
+    /// Runs the simulation before or after `play`, and checks the invariants.
+    void run_for(std::chrono::nanoseconds d);
+
+    /// Begins an operation in a history. Returns: a callback for its output, or for an `expected` of it.
+    ///
+    /// The outcome stays unknown if the callback is never called, or gets an error that may have taken effect.
+    template <class Input, class Output>
+    [[nodiscard]] auto record(check::history<Input, Output>& history, std::integral auto client,
+                              std::type_identity_t<Input> input) {
+        const auto id =
+            history.invoke(static_cast<check::client_id>(client), std::move(input), world.now());
+        return [this, &history, id](const auto& result) { this->finish(history, id, result); };
+    }
+
+    /// Fails the run. The text before a colon is the kind of failure, which shrinking keeps. The diagram ends `at`.
+    void fail(std::string failure, std::optional<steady_time> at = std::nullopt) {
+        if (!result_.passed) return;
+        result_ = {
+            .passed = false, .failure = std::move(failure), .failed_at = at.value_or(world.now())};
+    }
+    /// Fails the run unless a condition holds. Returns: the condition.
+    bool expect(bool holds, std::string_view failure) {
+        if (!holds) fail(std::string(failure));
+        return holds;
+    }
+    /// Does the same for the verdict of a checker, and adds its reason.
+    bool expect(const check::verdict& verdict, std::string_view failure) {
+        if (verdict.answer == check::answer::unknown) failure = "the checker has given up";
+        return expect(static_cast<bool>(verdict), std::string(failure) + ": " + verdict.reason);
+    }
+    /// Does the same for check::linearizable. The diagram ends with the counterexample.
+    template <check::model Model>
+    bool expect_linearizable(const check::history_of<Model>& history, const Model& model);
+
+private:
+    friend class test_scenario;
+    /// Leaves the body after a failure, because its checks expect a run that has reached its end.
+    struct run_ended {};
+
+    trial(const test_options& options, const scenario_setup& setup);
+
+    void start_operation();
+    task<> run_client(node& self);
+    void run_calm();
+    bool compare_replicas();
+    template <class Input, class Output, class Result>
+    void finish(check::history<Input, Output>& history, check::operation_id id,
+                const Result& result);
+
+    const test_options& options_;
+    fault_script faults_;
+    std::vector<std::chrono::nanoseconds> times_;
+    rng random_;
+    std::vector<std::pair<std::string, callback<bool()>>> invariants_;
+    std::optional<steady_time> played_at_;
+
+    callback<void(trace::node_id, int)> node_operation_;
+    int begun_by_nodes_ = 0;
+    int begun_by_clients_ = 0;
+    int unfinished_ = 0;
+
+    /// The first node and its hash, by protocol, cluster, index and form.
+    std::map<std::tuple<std::string, std::uint64_t, std::uint64_t, bool>,
+             std::pair<std::string, std::uint64_t>>
+        replicas_;
+    scenario_result result_;
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+inline trial::trial(const test_options& options, const scenario_setup& setup)
+    : world(setup.seed),
+      names(node_names(setup.nodes)),
+      options_(options),
+      faults_(setup.faults),
+      random_(world.random("nodes of operations")) {
+    // The times of all operations are drawn, so that those which shrinking leaves stay where they were.
+    times_ =
+        detail::draw_operation_times(std::max(options.operations, setup.operations),
+                                     options.faults.duration, world.random("times of operations"));
+    times_.resize(static_cast<std::size_t>(setup.operations));
+}
+
+inline void trial::play(callback<void(trace::node_id, int)> operation) {
+    expect(!played_at_, "invalid test: call play only once");
+    expect((options_.clients > 0) == static_cast<bool>(client_operation_),
+           "invalid test: the option `clients` and add_clients need each other");
+    for (const std::string& name : names)
+        expect(world.find(name).has_value(), "invalid test: add the node " + name + " before play");
+    if (!result_.passed) return run_for({});
+
+    played_at_ = world.now();
+    node_operation_ = std::move(operation);
+    if (node_operation_) {
+        unfinished_ += operations();
+        for (const auto at : times_) world.after(at, [this] { start_operation(); });
+    }
+    if (client_operation_) unfinished_ += operations();
+    for (const std::string& name : detail::client_names(options_.clients))
+        world.add(name, [this](node& self) { return run_client(self); });
+
+    for (fault& f : faults_.faults) f.at = saturating_add(*played_at_, f.at).time_since_epoch();
+    run_script(world, faults_);
+    run_for(options_.faults.duration);
+    run_calm();
+
+    // A follower may lag while the program still writes. It then reaches an index that an earlier round has seen.
+    for (int round = 0; round < 100 && !compare_replicas(); ++round)
+        run_for(std::chrono::milliseconds(1));
+}
+
+inline void trial::run_for(std::chrono::nanoseconds d) {
+    const auto after_event = [this] {
+        for (auto& [failure, holds] : invariants_) expect(holds(), failure);
+#ifdef __cpp_exceptions
+        if (!result_.passed) throw run_ended();
+#endif
+        return false;
+    };
+    world.run_until(after_event, d);
+}
+
+inline void trial::start_operation() {
+    node& chosen =
+        world.at(*world.find(names[coterie::detail::index_below(random_, names.size())]));
+    if (chosen.state() != node_state::up)
+        return world.after(std::chrono::milliseconds(10), [this] { start_operation(); });
+    const int number = begun_by_nodes_++;
+    --unfinished_;
+    chosen.note("operation " + std::to_string(number));
+    chosen.run([&] { node_operation_(chosen.id(), number); });
+}
+
+inline task<> trial::run_client(node& self) {
+    while (begun_by_clients_ < operations()) {
+        const int number = begun_by_clients_++;
+        const steady_time due = *played_at_ + times_[static_cast<std::size_t>(number)];
+        co_await self.sleep(due - world.now());
+        co_await client_operation_(self, number);
+        --unfinished_;
+    }
+}
+
+// The calm counts from the end of the last operation, so that slow clients do not use up the time to converge.
+inline void trial::run_calm() {
+    constexpr std::chrono::nanoseconds step = std::chrono::milliseconds(100);
+    const auto patience =
+        std::max<std::chrono::nanoseconds>(options_.faults.calm, std::chrono::minutes(1));
+    std::chrono::nanoseconds idle{};
+    while (idle < (unfinished_ > 0 ? patience : options_.faults.calm)) {
+        const int before = unfinished_;
+        run_for(step);
+        idle = unfinished_ == before ? idle + step : std::chrono::nanoseconds();
+        // A write that has failed before the calm can still crash its node in the calm.
+        for (trace::node_id id = 0; id < world.node_count(); ++id)
+            if (world.at(id).state() == node_state::down) world.restart(id);
+    }
+    expect(unfinished_ == 0, "no progress: an operation does not end in the calm");
+}
+
+// Returns: whether all replicas of each cluster were at the same index.
+inline bool trial::compare_replicas() {
+    bool is_level = true;
+    std::map<std::pair<std::string, std::uint64_t>, std::uint64_t> indexes;
+    for (trace::node_id id = 0; id < world.node_count(); ++id) {
+        const node& machine = world.at(id);
+        if (machine.program_ == nullptr ||
+            !coterie::detail::is_tag_of<host>(machine.program_->type()))
+            continue;
+        program<host>(id).hash_replicas([&](const std::string& name, const replica_hash& own) {
+            is_level &=
+                indexes.try_emplace({name, own.cluster}, own.index).first->second == own.index;
+            const auto entry = replicas_.try_emplace({name, own.cluster, own.index, own.is_on_disk},
+                                                     machine.name(), own.hash);
+            const auto& [other, hash] = entry.first->second;
+            if (hash == own.hash) return;
+            fail("replicas differ: " + other + " and " + machine.name() + " have applied " +
+                 std::to_string(own.index) + " entries of \"" + name +
+                 "\". Does apply depend on more than the state and the command?");
+        });
+    }
+    return is_level;
+}
+
+template <class Input, class Output, class Result>
+void trial::finish(check::history<Input, Output>& history, check::operation_id id,
+                   const Result& result) {
+    // The network may duplicate a response.
+    if (history[id].result != check::outcome::unknown) return;
+    if constexpr (std::is_same_v<Result, Output> || !requires { result.error(); }) {
+        history.complete(id, Output{result}, world.now());
+    } else if (!result.has_value()) {
+        if constexpr (requires { result.error().is_indeterminate; })
+            if (!result.error().is_indeterminate) history.fail(id, world.now());
+    } else if constexpr (std::is_void_v<typename Result::value_type>) {
+        finish(history, id, Output());
+    } else {
+        finish(history, id, *result);
+    }
+}
+
+template <check::model Model>
+bool trial::expect_linearizable(const check::history_of<Model>& history, const Model& model) {
+    const check::verdict verdict = check::linearizable(history, model);
+    if (verdict.answer != check::answer::no) return expect(verdict, {});
+    std::optional<steady_time> last;
+    for (const check::operation_id id : verdict.offending) {
+        if (history[id].result != check::outcome::completed) continue;
+        last = std::max(last.value_or(steady_time::min()), history[id].ended);
+    }
+    fail("not linearizable: " + verdict.reason, last);
+    return false;
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::sim
