@@ -9,6 +9,7 @@
 #include <coterie/adapt/asio_retry.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/test_environment.hpp>
+#include <coterie/sim/node.hpp>
 
 #include <asio/awaitable.hpp>
 
@@ -33,6 +34,10 @@ void returned_errors(const retry::retry_policy<>& policy, const test_environment
 
 #if COTERIE_MUST_FAIL
 std::optional<std::error_code> error_if_any();
+
+void blocked_node(const retry::retry_policy<>& policy, sim::node& self) {
+    (void)adapt::with_retry(self.environment(), policy, store);  // error: A simulated node cannot block
+}
 
 void unknown_errors(const retry::retry_policy<>& policy) {
     (void)adapt::with_retry(policy, fetch);  // error: which errors of this type are safe to retry

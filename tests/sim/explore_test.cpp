@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
+#include <coterie/sim/detail/failure_diagram.hpp>
 #include <coterie/sim/explore.hpp>
 
 #include <unistd.h>
@@ -13,6 +14,8 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -143,11 +146,12 @@ TEST_CASE("a failure that needs two faults is shrunk to these two", "[sim]") {
     const auto& small = sum.failure->shrunk;
     INFO(to_string(small.setup));
     CHECK(small.is_minimal);
-    REQUIRE(small.setup.faults.faults.size() == 2);
-    for (const sim::fault& f : small.setup.faults.faults) {
+    REQUIRE(small.setup.faults.faults.size() == 3);
+    CHECK(small.setup.faults.faults[2] == sum.failure->setup.faults.faults.back());  // the calm
+    for (const sim::fault& f : std::span(small.setup.faults.faults).first(2)) {
         CHECK(((f.kind == fault_kind::crash && f.node == "n2") ||
                (f.kind == fault_kind::step && f.node == "n4")));
-        CHECK(f.at % 1s == 0s);
+        CHECK(f.at == 0s);
     }
     CHECK(small.setup.nodes == 4);  // with fewer it fails in another way
     CHECK(small.setup.operations == 123);
@@ -190,7 +194,7 @@ std::string shrunk_script(Fails fails, std::string_view script) {
 
 TEST_CASE("faults become simpler", "[sim]") {
     CHECK(shrunk_script([](const sim::fault& f) { return f.amount >= 700ms; },
-                        "at 12345ms pause n1 for 3456789us") == "at 12s    pause n1 for 700ms\n");
+                        "at 12345ms pause n1 for 3456789us") == "at 0s     pause n1 for 700ms\n");
     CHECK(shrunk_script([](const sim::fault& f) { return f.at > 12300ms && f.at <= 12350ms; },
                         "at 12345ms heal") == "at 12345ms heal\n");
     CHECK(shrunk_script([](const sim::fault& f) { return f.at > 12300ms && f.at <= 12400ms; },
@@ -200,12 +204,85 @@ TEST_CASE("faults become simpler", "[sim]") {
     constexpr std::string_view links =
         "at 1s links loss 5% delay 1ms duplicate 1% corrupt 1% bandwidth 1kB/s";
     CHECK(shrunk_script([](const sim::fault& f) { return f.change.duplicate.has_value(); },
-                        links) == "at 1s     links duplicate 1%\n");
+                        links) == "at 0s     links duplicate 1%\n");
     CHECK(shrunk_script([](const sim::fault& f) { return f.kind == fault_kind::links; }, links) ==
-          "at 1s     links bandwidth 1kB/s\n");
+          "at 0s     links bandwidth 1kB/s\n");
     CHECK(shrunk_script(
               [](const sim::fault& f) { return f.change.loss && f.change.bytes_per_second; },
-              links) == "at 1s     links loss 5% bandwidth 1kB/s\n");
+              links) == "at 0s     links loss 5% bandwidth 1kB/s\n");
+}
+
+TEST_CASE("a calm keeps its time and its length, and no fault passes it", "[sim]") {
+    const auto is_crash = [](const sim::fault& f) { return f.kind == fault_kind::crash; };
+    CHECK(shrunk_script(is_crash, "at 5s crash n1\nat 6s restart n1\nfrom 9550ms calm") ==
+          "at 0s     crash n1\nfrom 9550ms calm\n");
+    CHECK(shrunk_script([&](const sim::fault& f) { return is_crash(f) && f.at > 9500ms; },
+                        "at 9520ms crash n1\nfrom 9550ms calm") ==
+          "at 9520ms crash n1\nfrom 9550ms calm\n");
+    CHECK(shrunk_script(is_crash, "from 5s calm\nat 20s crash n1\nfrom 30s calm") ==
+          "from 5s   calm\nat 20s    crash n1\nfrom 30s  calm\n");
+}
+
+TEST_CASE("faults that need their distance move earlier together", "[sim]") {
+    struct long_outage {
+        [[nodiscard]] scenario_setup setup(std::uint64_t) const {
+            return {.faults =
+                        sim::parse_fault_script("at 20s crash n1\nat 23s restart n1").value()};
+        }
+        [[nodiscard]] scenario_result run(const scenario_setup& setup, trace::trace*) const {
+            const auto& faults = setup.faults.faults;
+            return {.passed = faults.size() < 2 || faults[1].at - faults[0].at != 3s};
+        }
+    };
+    const auto found = sim::explore(long_outage{}, {.count = 1}, quiet).failure.value();
+    CHECK(to_string(found.shrunk.setup.faults) == "at 0s     crash n1\nat 3s     restart n1\n");
+}
+
+// Seed 7 throws in its run, and seed 30 in its setup.
+struct throws_for_some_seeds {
+    [[nodiscard]] scenario_setup setup(std::uint64_t seed) const {
+        if (seed == 30) throw std::length_error("no setup");
+        return {.seed = seed, .operations = 50};
+    }
+    [[nodiscard]] scenario_result run(const scenario_setup& setup, trace::trace*) const {
+        if (setup.operations < 5) throw std::runtime_error("too few");
+        sim::world world(setup.seed);
+        if (setup.seed == 7) world.after(2s, [] { throw std::runtime_error("overdrawn"); });
+        world.run_for(5s);
+        return {};
+    }
+};
+
+TEST_CASE("an exception is a failure, which shrinks to the same exception", "[sim][concurrent]") {
+    for (const unsigned threads : {1U, 3U}) {
+        const auto found =
+            sim::explore(throws_for_some_seeds{}, {}, with_threads(threads)).failure.value();
+        CHECK(found.setup.seed == 7);
+        CHECK(found.shrunk.setup.operations == 5);
+        CHECK(found.shrunk.result.failure ==
+              "threw \"overdrawn\": exception out of the simulation at 2s");
+        CHECK(found.shrunk.result.failed_at == steady_time(2s));
+        CHECK_THROWS_AS(sim::explore(throws_for_some_seeds{}, {.first = 8}, with_threads(threads)),
+                        std::length_error);
+    }
+}
+
+TEST_CASE("the diagram of a long run has the fault and the failure, and nothing later", "[sim]") {
+    trace::trace run;
+    for (unsigned i = 1; i <= 1000; ++i) {
+        const steady_time at(i * 1s);
+        const std::string label = "beat " + std::to_string(i) + '!';
+        if (i == 200) run.record(at, trace::trace_kind::fault, 0, trace::no_node, 0, "the cause");
+        run.record(at, trace::trace_kind::send, 0, 1, i, label);
+        run.record(at + 1ms, trace::trace_kind::receive, 1, 0, i, label);
+    }
+    const std::string svg =
+        sim::detail::failure_svg(run, {.failure = "stale: key 1", .failed_at = steady_time(700s)});
+    for (const char* shown : {"the cause", "beat 195!", "beat 205!", "beat 680!", "beat 700!",
+                              ">stale<", "only messages near"})
+        CHECK(svg.find(shown) != std::string::npos);
+    for (const char* hidden : {"beat 50!", "beat 450!", "beat 701!"})
+        CHECK(svg.find(hidden) == std::string::npos);
 }
 
 TEST_CASE("a lost increment is found, and shrunk to what loses it", "[sim]") {
@@ -228,6 +305,7 @@ TEST_CASE("a lost increment is found, and shrunk to what loses it", "[sim]") {
     CHECK(!small.result.passed);
     // And no fault can be spared.
     for (std::size_t i = 0; i < small.setup.faults.faults.size(); ++i) {
+        if (small.setup.faults.faults[i].kind == fault_kind::calm) continue;
         scenario_setup without = small.setup;
         without.faults.faults.erase(without.faults.faults.begin() + static_cast<std::ptrdiff_t>(i));
         CHECK(!same_failure(failover_scenario{}.run(without, nullptr), small.result));
@@ -263,7 +341,7 @@ TEST_CASE("what failed is reported, with the way to see it again", "[sim]") {
     // The end is a setup.
     const auto setup = sim::parse_scenario_setup(text.substr(text.find("\nseed ") + 1));
     REQUIRE(setup.has_value());
-    CHECK(setup->faults.faults.size() == 2);
+    CHECK(setup->faults.faults.size() == 3);
 }
 
 TEST_CASE("progress is told once a second, and only then", "[sim]") {

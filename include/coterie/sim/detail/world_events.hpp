@@ -181,8 +181,9 @@ COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) co
     text += whose;
     text += " at ";
     append_duration(text, now_.time_since_epoch());
-    if (exception_site::current != nullptr) {
-        *exception_site::current = {.text = text, .at = now_};
+    if (exception_site* const site = exception_site::current) {
+        // An exception may pass through several callers, of which the first is its origin.
+        if (site->text.empty() || site->at != now_) *site = {.text = text, .at = now_};
         return;
     }
     std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
