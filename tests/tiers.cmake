@@ -117,6 +117,7 @@ set(slow_files
     retry/payments
     retry/shared_types
     sim/host_calls
+    sim/planted_bugs
     sim/scripted_faults
     trace/shiviz
 )
@@ -124,6 +125,7 @@ set(slow_files
 # The files that protect users' data: each protocol's fault-injection test, and the tests of backup, restore and the ring
 # manager. `./dev check faults`, and so CI, runs their cases that are outside the quick tier, but not the sweeps.
 # coordination/storm and membership/resolver_partitions need no line, because the quick tier runs a few of their seeds.
+# sim/planted_bugs checks that sim::test still finds bugs with its default faults.
 set(fault_files
     consensus/backup
     consensus/backup_recipes
@@ -137,4 +139,5 @@ set(fault_files
     replication/map_swarm
     replication/replicator_swarm
     replication/ring_manager
+    sim/planted_bugs
 )
