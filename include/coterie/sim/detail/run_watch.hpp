@@ -60,6 +60,9 @@ private:
             // The user, CI or a lack of memory may kill the process before the timeout.
             if (tenth == 0) tell(" is slow, or hangs\n");
         }
+        // A second abort would end the process before the test framework has reported the first.
+        static std::mutex aborting;
+        const std::scoped_lock only_one(aborting);
         tell(" hangs: its run has exceeded test_options::timeout\n");
         std::abort();
     }
@@ -82,10 +85,12 @@ public:
         : text_("seed " + std::to_string(seed) + " crashes\n" + replay_advice(seed)) {
         current_ = this;
         // After a stack overflow, the handler needs a stack of its own.
-        stack_t own{};
+        stack_t own{};  // NOLINT(misc-include-cleaner): <signal.h> has it
         own.ss_sp = stack_.data();
         own.ss_size = stack_.size();
         ::sigaltstack(&own, &outer_stack_);
+        // macOS checks the size even when the destructor only disables the stack.
+        if (outer_stack_.ss_flags == SS_DISABLE) outer_stack_.ss_size = own.ss_size;
 
         const std::scoped_lock lock(mutex_);
         if (watches_++ > 0) return;
@@ -117,6 +122,7 @@ private:
     static void restore_handlers() {
         for (std::size_t i = 0; i < fatal.size(); ++i) ::sigaction(fatal[i], &outer_[i], nullptr);
     }
+    // NOLINTNEXTLINE(misc-include-cleaner): <signal.h> has siginfo_t
     static void on_signal(int number, siginfo_t* info, void* /*context*/) {
         tell();
         restore_handlers();
