@@ -113,6 +113,7 @@ endif()
 
 if(COTERIE_BUILD_TESTS)
     coterie_require(Catch2 catchorg/Catch2 v3.7.1)
+    find_package(GTest QUIET)
     find_package(rapidcheck QUIET)
     find_package(ZLIB QUIET)
     if(PKG_CONFIG_FOUND)

@@ -233,6 +233,30 @@ if(NOT COTERIE_TEST_AS_CXX20)
     add_dependencies(quick_tests language_modes)
 endif()
 
+# sim::test in a user's test program, which fails, hangs and crashes. A sanitizer would change how that program ends.
+function(coterie_add_framework_test framework library)
+    string(TOLOWER ${framework} name)
+    if(NOT TARGET ${library})
+        coterie_leave_out("the test sim.${name}" ${library})
+        coterie_add_skipped(sim.${name} "sim;processes" "${reason}")
+        return()
+    endif()
+    add_executable(sim_${name} sim/frameworks/cases.cpp)
+    target_compile_definitions(sim_${name} PRIVATE WITH_$<UPPER_CASE:${framework}>)
+    target_link_libraries(sim_${name} PRIVATE ${library} coterie::compiled coterie_warnings)
+    coterie_add_test(
+        sim.${name} "sim;processes" ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/support/run_unittest.py
+        ${CMAKE_CURRENT_SOURCE_DIR}/sim/frameworks/frameworks_test.py ${framework}
+    )
+    set_tests_properties(sim.${name} PROPERTIES ENVIRONMENT COTERIE_PROGRAM=$<TARGET_FILE:sim_${name}>)
+    coterie_module_needs(sim sim_${name})
+    coterie_module_needs(processes sim_${name})
+endfunction()
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
+    coterie_add_framework_test(Catch2 coterie_test_support)
+    coterie_add_framework_test(GoogleTest GTest::gtest_main)
+endif()
+
 # Nodes as processes of their own: processes/*_test.py start, kill and attack them.
 if(TARGET coterie::asio)
     foreach(program IN ITEMS node attacker)
