@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <optional>
@@ -26,16 +25,16 @@
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/sim/host.hpp>
+#include <coterie/sim/latency.hpp>
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/scenario_setup.hpp>
-#include <coterie/sim/world.hpp>
+#include <coterie/sim/test.hpp>
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace.hpp>
 
 #include "crdt/replicas.hpp"
 #include "support/scenarios/chaos.hpp"
-#include "support/scenarios/witness.hpp"
 
 namespace coterie::test {
 
@@ -110,33 +109,26 @@ namespace detail {
 template <class Case>
 class replicated_run {
 public:
-    replicated_run(const sim::scenario_setup& s, replica_mistakes mistake, trace::trace* recorder)
-        : setup_(s),
-          mistake_(mistake),
-          world_(s.seed),
-          net_(world_),
-          random_(world_.random("ops")()) {
-        world_.record_to(recorder);
-    }
+    replicated_run(sim::trial& trial, replica_mistakes mistake)
+        : trial_(trial), mistake_(mistake), random_(trial.world.random("ops")()) {}
 
-    sim::scenario_result run() {
-        world_.links().set_profile({.delay = sim::latency::uniform(std::chrono::milliseconds(1),
-                                                                   std::chrono::milliseconds(300)),
-                                    .loss = 0.2,
-                                    .duplication = 0.2});
-        const auto run_node = [this](host& node) {
+    void run(std::chrono::nanoseconds storm) {
+        trial_.world.links().set_profile(
+            {.delay = sim::latency::uniform(std::chrono::milliseconds(1),
+                                            std::chrono::milliseconds(300)),
+             .loss = 0.2,
+             .duplication = 0.2});
+        trial_.add_hosts([this](host& node) {
             (void)node.add("value", begin(static_cast<sim::host&>(node).machine()));
-        };
-        for (std::uint32_t i = 0; i < setup_.nodes; ++i) net_.add(name_of(i), run_node);
-        unleash(world_, setup_.faults, storm);
-        for (std::uint64_t i = 0; i < setup_.operations; ++i) {
+        });
+        unleash(trial_.world, {}, storm);  // This adds the calm, which the script lacks.
+        for (int i = 0; i < trial_.operations(); ++i) {
             const std::chrono::nanoseconds when(
                 uniform_between(random_, std::int64_t{0}, std::int64_t{storm.count()}));
-            world_.after(when, [this] { operate(); });
+            trial_.world.after(when, [this] { operate(); });
         }
-        world_.run_for(storm + lull);
+        trial_.play();
         check_end();
-        return witness_.verdict(world_);
     }
 
 private:
@@ -145,23 +137,15 @@ private:
     using replica = hosted<protocol>;
     using event = crdt_event<typename Case::op>;
 
-    static constexpr std::chrono::nanoseconds storm = std::chrono::seconds(20);
-    static constexpr std::chrono::nanoseconds lull = std::chrono::seconds(20);
-
-    static std::string name_of(trace::node_id id) { return "n" + std::to_string(id + 1); }
-
     protocol begin(sim::node& self) {
-        std::vector<std::string> peers;
-        for (std::uint32_t i = 0; i < setup_.nodes; ++i)
-            if (i != self.id()) peers.push_back(name_of(i));
+        std::vector<std::string> peers = trial_.names;
+        std::erase(peers, self.name());
         const bool is_session_new = mistake_ != replica_mistakes::session_reused;
         return protocol(is_session_new ? self.incarnation() : 1, std::move(peers),
                         decode<state>(self.disk().read("state")).value_or(state()));
     }
 
-    replica& replica_of(trace::node_id id) {
-        return *world_.program<sim::host>(id)->find<protocol>("value");
-    }
+    replica& replica_of(trace::node_id id) { return trial_.protocol<protocol>(id, "value"); }
 
     std::uint64_t replica_id_of(const sim::node& n) const {
         const bool is_new = mistake_ != replica_mistakes::id_reused;
@@ -169,8 +153,9 @@ private:
     }
 
     void operate() {
-        sim::node& n = world_.at(static_cast<trace::node_id>(uniform_below(random_, setup_.nodes)));
-        world_.on<sim::host>(n.id(), [&](sim::host&) {
+        sim::node& n = trial_.world.at(
+            static_cast<trace::node_id>(uniform_below(random_, trial_.names.size())));
+        trial_.world.on<sim::host>(n.id(), [&](sim::host&) {
             replica& r = replica_of(n.id());
             check(n, r.protocol().state());
             if (bernoulli(random_, 0.2)) return store(n, r.protocol().state());
@@ -206,33 +191,28 @@ private:
         for (const std::uint64_t e : s.seen) known.push_back(&events_[e]);
         std::ranges::sort(known, {}, &event::number);
         const std::string read = Case::read(s.value), wanted = Case::specified(known);
-        witness_.require(read == wanted, [&] {
-            return "not as specified: " + n.name() + " reads " + read + " and not " + wanted +
-                   " after " + std::to_string(known.size()) + " events";
-        });
+        trial_.expect(read == wanted, "not as specified: " + n.name() + " reads " + read +
+                                          " and not " + wanted + " after " +
+                                          std::to_string(known.size()) + " events");
     }
 
     void check_end() {
         const auto state_of = [this](trace::node_id n) -> const state& {
             return replica_of(n).protocol().state();
         };
-        for (std::uint32_t i = 0; i < setup_.nodes; ++i) {
-            check(world_.at(i), state_of(i));
-            witness_.require(state_of(i) == state_of(0), [&] {
-                return "diverged: " + world_.at(i).name() + " reads " +
-                       Case::read(state_of(i).value) + " and " + world_.at(0).name() + " " +
-                       Case::read(state_of(0).value) + " in the calm";
-            });
+        for (std::uint32_t i = 0; i < trial_.names.size(); ++i) {
+            check(trial_.world.at(i), state_of(i));
+            trial_.expect(state_of(i) == state_of(0),
+                          "diverged: " + trial_.world.at(i).name() + " reads " +
+                              Case::read(state_of(i).value) + " and " + trial_.world.at(0).name() +
+                              " " + Case::read(state_of(0).value) + " in the calm");
         }
     }
 
-    const sim::scenario_setup& setup_;
+    sim::trial& trial_;
     replica_mistakes mistake_;
-    sim::world world_;
-    sim::host_network net_;
     std::mt19937_64 random_;
     std::vector<event> events_;
-    witness witness_;
 };
 
 }  // namespace detail
@@ -240,7 +220,13 @@ private:
 template <class Case>
 sim::scenario_result replicated_value<Case>::run(const sim::scenario_setup& s,
                                                  trace::trace* recorder) const {
-    return detail::replicated_run<Case>(s, mistake, recorder).run();
+    const sim::test_options options{
+        .faults = {.duration = std::chrono::seconds(20), .calm = std::chrono::seconds(20)},
+        .timeout = no_limit};
+    const auto body = [&](sim::trial& trial) {
+        detail::replicated_run<Case>(trial, mistake).run(options.faults.duration);
+    };
+    return sim::test_scenario(options, body).run(s, recorder);
 }
 
 }  // namespace coterie::test

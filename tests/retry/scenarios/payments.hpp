@@ -15,7 +15,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <coterie/core/clock.hpp>
@@ -31,15 +30,15 @@
 #include <coterie/retry/retry_call.hpp>
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/sim/disk.hpp>
+#include <coterie/sim/latency.hpp>
 #include <coterie/sim/network.hpp>
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/task.hpp>
-#include <coterie/sim/world.hpp>
+#include <coterie/sim/test.hpp>
 #include <coterie/trace/trace.hpp>
 
 #include "support/scenarios/chaos.hpp"
-#include "support/scenarios/witness.hpp"
 
 namespace coterie::test {
 
@@ -282,52 +281,49 @@ inline sim::task<> pay_all(sim::node& self, sim::network<bank_message>& net,
     }
 }
 
+inline void check_payments(sim::trial& run, const payments::mistakes& mistake) {
+    sim::network<bank_message> net(run.world, "bank");
+    payment_log log;
+    run.world.links().set_profile({.delay = sim::latency::uniform(std::chrono::milliseconds(1),
+                                                                  std::chrono::milliseconds(80)),
+                                   .loss = 0.1,
+                                   .duplication = 0.1});
+    run.world.at(run.world.add<bank>("n1", net, mistake))
+        .disk()
+        .set_profile({.sync = sim::latency::uniform(std::chrono::milliseconds(1),
+                                                    std::chrono::milliseconds(100))});
+    const std::uint64_t each = static_cast<std::uint64_t>(run.operations()) / run.names.size();
+    for (std::uint32_t i = 1; i < run.names.size(); ++i)
+        run.world.add(run.names[i],
+                      [&](sim::node& self) { return pay_all(self, net, mistake, log, each); });
+    // This adds the calm, which the script lacks.
+    unleash(run.world, {}, std::chrono::seconds(20));
+    run.play();
+
+    for (const auto& line : bank::lines(run.world.at(0).disk(), "ledger")) ++log.done[line[1]];
+    run.expect(!log.confirmed.empty(), "nothing was paid");
+    for (const auto& [payment, times] : log.done)
+        run.expect(times == 1, "made twice: payment " + std::to_string(payment) + " was made " +
+                                   std::to_string(times) + " times");
+    for (const auto& [payment, is_confirmed] : log.confirmed)
+        run.expect(log.done.contains(payment),
+                   "lost: payment " + std::to_string(payment) + " was confirmed and not made");
+    for (const auto& [payment, why] : log.given_up)
+        run.fail("given up: payment " + std::to_string(payment) + " was given up: " + why);
+    for (const auto& [payment, times] : log.refused)
+        run.expect(times == 1, "asked again: payment " + std::to_string(payment) + " was refused " +
+                                   std::to_string(times) + " times");
+}
+
 }  // namespace detail
 
 inline sim::scenario_result payments::run(const sim::scenario_setup& s,
                                           trace::trace* recorder) const {
-    sim::world world(s.seed);
-    world.record_to(recorder);
-    sim::network<detail::bank_message> net(world, "bank");
-    detail::payment_log log;
-    world.links().set_profile({.delay = sim::latency::uniform(std::chrono::milliseconds(1),
-                                                              std::chrono::milliseconds(80)),
-                               .loss = 0.1,
-                               .duplication = 0.1});
-    world.at(world.add<detail::bank>("n1", net, mistake))
-        .disk()
-        .set_profile({.sync = sim::latency::uniform(std::chrono::milliseconds(1),
-                                                    std::chrono::milliseconds(100))});
-    const std::uint64_t each = s.operations / s.nodes;
-    for (std::uint32_t i = 1; i < s.nodes; ++i)
-        world.add("n" + std::to_string(i + 1), [&, this](sim::node& self) {
-            return detail::pay_all(self, net, mistake, log, each);
-        });
-    unleash(world, s.faults, std::chrono::seconds(20));
-    world.run_for(std::chrono::seconds(60));
-
-    for (const auto& line : detail::bank::lines(world.at(0).disk(), "ledger")) ++log.done[line[1]];
-    witness w;
-    w.require(!log.confirmed.empty(), [] { return "nothing was paid"; });
-    for (const auto& [payment, times] : log.done)
-        w.require(times == 1, [&] {
-            return "made twice: payment " + std::to_string(payment) + " was made " +
-                   std::to_string(times) + " times";
-        });
-    for (const auto& [payment, is_confirmed] : log.confirmed)
-        w.require(log.done.contains(payment), [&] {
-            return "lost: payment " + std::to_string(payment) + " was confirmed and not made";
-        });
-    for (const auto& [payment, why] : log.given_up)
-        w.require(false, [&] {
-            return "given up: payment " + std::to_string(payment) + " was given up: " + why;
-        });
-    for (const auto& [payment, times] : log.refused)
-        w.require(times == 1, [&] {
-            return "asked again: payment " + std::to_string(payment) + " was refused " +
-                   std::to_string(times) + " times";
-        });
-    return w.verdict(world);
+    const sim::test_options options{
+        .faults = {.duration = std::chrono::seconds(20), .calm = std::chrono::seconds(40)},
+        .timeout = no_limit};
+    const auto body = [this](sim::trial& trial) { detail::check_payments(trial, mistake); };
+    return sim::test_scenario(options, body).run(s, recorder);
 }
 
 }  // namespace coterie::test
