@@ -34262,6 +34262,8 @@ struct diagram_options {
 
     double max_width = 10'000;
 
+    bool is_excerpt = false;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
@@ -35201,7 +35203,8 @@ private:
              {"fault", has_event(trace_kind::fault),
               &diagram_legend::legend_sign<trace_kind::fault>},
              {"partition", !canvas_.at.divisions.empty(), &diagram_legend::legend_wall},
-             {"nothing happens", !canvas_.at.axis.skips().empty(), &diagram_legend::legend_skip}}};
+             {canvas_.options.is_excerpt ? "not drawn" : "nothing happens",
+              !canvas_.at.axis.skips().empty(), &diagram_legend::legend_skip}}};
     }
 
     [[nodiscard]] bool has_arrow(message_arrow::kind k) const {
@@ -35329,9 +35332,9 @@ inline void draw_axis(diagram_canvas& canvas) {
     const double start = canvas.at.x(steady_time::min());
     for (const axis_skip& s : canvas.at.axis.skips()) {
         canvas.svg("<g><title>", svg_text(duration_text(s.length)),
-                   " in which nothing happens, cut short</title><rect class=\"skip\" x=\"",
-                   start + s.from + 5, "\" y=\"", top, "\" width=\"", s.until - s.from - 10,
-                   "\" height=\"", bottom - top + 6,
+                   canvas.options.is_excerpt ? " not drawn" : " in which nothing happens",
+                   ", cut short</title><rect class=\"skip\" x=\"", start + s.from + 5, "\" y=\"",
+                   top, "\" width=\"", s.until - s.from - 10, "\" height=\"", bottom - top + 6,
                    "\" rx=\"4\"/><text class=\"dim\" "
                    "text-anchor=\"middle\" font-style=\"italic\" x=\"",
                    start + (s.from + s.until) / 2, "\" y=\"", bottom + 36, "\">+",
@@ -35401,6 +35404,8 @@ inline std::vector<bool> choose_events(const trace::trace& run, std::size_t end)
         const std::size_t last = std::min(event + reach, end);
         for (std::size_t i = event - std::min(event, reach); i < last; ++i) is_chosen[i] = true;
     };
+    if (notes.size() <= room / 2)
+        for (const std::size_t note : notes) is_chosen[note] = true;
     choose_around(end, room / 2);
     for (const std::size_t event : causes) choose_around(event, room / 4 / causes.size());
     return is_chosen;
@@ -35428,10 +35433,11 @@ inline std::string failure_svg(const trace::trace& run, const scenario_result& r
     }
 
     std::string title = result.failure.substr(0, result.failure.find('\n'));
-    if (excerpt.size() < end) title += " (only messages near the faults and the failure are drawn)";
+    const bool has_gaps = excerpt.size() < end;
+    if (has_gaps) title += " (only messages near the faults and the failure are drawn)";
     const std::string kind = result.failure.substr(0, result.failure.find_first_of(":\n"));
     excerpt.record(until, trace::trace_kind::fault, trace::no_node, trace::no_node, 0, kind);
-    return trace::to_svg(excerpt, {.title = title});
+    return trace::to_svg(excerpt, {.title = title, .is_excerpt = has_gaps});
 }
 
 inline std::string draw_failure(const trace::trace& run, const scenario_result& result,
@@ -35902,8 +35908,9 @@ COTERIE_DETAIL_DECL void world_events::tell_exception(std::string_view whose) co
     text += whose;
     text += " at ";
     append_duration(text, now_.time_since_epoch());
-    if (exception_site::current != nullptr) {
-        *exception_site::current = {.text = text, .at = now_};
+    if (exception_site* const site = exception_site::current) {
+
+        if (site->text.empty() || site->at != now_) *site = {.text = text, .at = now_};
         return;
     }
     std::fprintf(stderr, "%s, seed %llu\n", text.c_str(), static_cast<unsigned long long>(seed_));
@@ -36005,24 +36012,26 @@ inline std::string short_hash(std::span<const std::byte> bytes) {
     return digits;
 }
 
-template <class M>
+template <bool MayEncode = true, class M>
 std::string content_mark(const M& m, const std::string& label) {
     if constexpr (byte_message<const M>) {
         return " #" + short_hash(std::as_bytes(std::span(std::data(m), std::size(m))));
     } else if constexpr (std::is_same_v<M, host_packet>) {
         return detail::content_mark(m.bytes, label);
-    } else if constexpr (encodable<M>) {
+    } else if constexpr (MayEncode && encodable<M>) {
         return detail::content_mark(coterie::detail::encoding<M>::for_digest(m), label);
     } else if constexpr (variant_message<M>) {
-        return visit([&](const auto& held) { return detail::content_mark(held, label); }, m);
+
+        return visit([&](const auto& held) { return detail::content_mark<false>(held, label); }, m);
     } else if constexpr (std::has_unique_object_representations_v<M>) {
-        return detail::content_mark(std::as_bytes(std::span(&m, 1)), label);
+        return detail::content_mark(std::as_bytes(std::span(std::addressof(m), 1)), label);
     } else {
 
         if (std::is_empty_v<M> || label != type_name<M>()) return {};
         [[maybe_unused]] static const int once = std::fprintf(
             stderr,
-            "the check of determinism cannot read the message `%s`: give it COTERIE_FIELDS or a to_string\n",
+            "the check of determinism cannot read the message `%s`: give it a to_string, "
+            "or COTERIE_FIELDS to all structs of its network\n",
             label.c_str());
         return {};
     }
@@ -36079,6 +36088,9 @@ private:
 
             if (tenth == 0) tell(" is slow, or hangs\n");
         }
+
+        static std::mutex aborting;
+        const std::scoped_lock only_one(aborting);
         tell(" hangs: its run has exceeded test_options::timeout\n");
         std::abort();
     }
@@ -36105,6 +36117,8 @@ public:
         own.ss_sp = stack_.data();
         own.ss_size = stack_.size();
         ::sigaltstack(&own, &outer_stack_);
+
+        if (outer_stack_.ss_flags == SS_DISABLE) outer_stack_.ss_size = own.ss_size;
 
         const std::scoped_lock lock(mutex_);
         if (watches_++ > 0) return;
@@ -36136,6 +36150,7 @@ private:
     static void restore_handlers() {
         for (std::size_t i = 0; i < fatal.size(); ++i) ::sigaction(fatal[i], &outer_[i], nullptr);
     }
+
     static void on_signal(int number, siginfo_t* info, void*  ) {
         tell();
         restore_handlers();
@@ -36178,32 +36193,34 @@ struct dependent {
 template <class Body, class Class>
 using seen_by = typename dependent<Body, Class>::type;
 
-template <class UnitTest>
-scenario_result with_google_failure(callback<scenario_result()>& run) {
-    const auto* const test = UnitTest::GetInstance()->current_test_info();
-    if (test == nullptr) return run();
-    const int first = test->result()->total_part_count();
-    scenario_result result = run();
-    for (int i = first; i < test->result()->total_part_count(); ++i) {
-        const auto& part = test->result()->GetTestPartResult(i);
-        if (!part.failed()) continue;
-        result.passed = false;
-        result.failure = "assertion in line " + std::to_string(part.line_number());
-        break;
+template <class Body>
+scenario_result in_google_test([[maybe_unused]] const std::string& context,
+                               [[maybe_unused]] bool is_only_thread,
+                               callback<scenario_result()>& run) {
+    if constexpr (requires { sizeof(seen_by<Body, ::testing::ScopedTrace>); }) {
+        const seen_by<Body, ::testing::ScopedTrace> scope("sim::test", -1, context);
+        const auto* test = seen_by<Body, ::testing::UnitTest>::GetInstance()->current_test_info();
+
+        if (test == nullptr || !is_only_thread) return run();
+        const int first = test->result()->total_part_count();
+        scenario_result result = run();
+        for (int i = first; i < test->result()->total_part_count(); ++i) {
+            const auto& part = test->result()->GetTestPartResult(i);
+            if (!part.failed()) continue;
+            result.passed = false;
+            result.failure = "assertion in line " + std::to_string(part.line_number());
+            break;
+        }
+        return result;
+    } else {
+        return run();
     }
-    return result;
 }
 
 template <class Body>
-scenario_result in_framework([[maybe_unused]] const std::string& context,
-                             [[maybe_unused]] bool is_only_thread,
+scenario_result in_framework(const std::string& context, bool is_only_thread,
                              callback<scenario_result()> run) {
-    if constexpr (requires { sizeof(seen_by<Body, ::testing::ScopedTrace>); }) {
-        const seen_by<Body, ::testing::ScopedTrace> scope("sim::test", -1, context);
-
-        return is_only_thread ? with_google_failure<seen_by<Body, ::testing::UnitTest>>(run)
-                              : run();
-    } else if constexpr (requires { sizeof(seen_by<Body, ::Catch::ScopedMessage>); }) {
+    if constexpr (requires { sizeof(seen_by<Body, ::Catch::ScopedMessage>); }) {
         std::optional<seen_by<Body, ::Catch::ScopedMessage>> scope;
         const auto add_context = [&] {
             using builder = seen_by<Body, ::Catch::MessageBuilder>;
@@ -36212,9 +36229,10 @@ scenario_result in_framework([[maybe_unused]] const std::string& context,
         };
 
         if (is_only_thread) coterie::detail::try_catch(add_context, [] {});
-        return run();
+
+        return in_google_test<Body>(context, is_only_thread, run);
     } else {
-        return run();
+        return in_google_test<Body>(context, is_only_thread, run);
     }
 }
 
@@ -36553,70 +36571,6 @@ fault_script draw_script(const nemesis_profile& profile, std::span<const std::st
 }
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_SIM_TEST)
-
-// <coterie/sim/detail/test_schedule.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
-
-inline std::vector<std::string> client_names(std::size_t count) {
-    std::vector<std::string> names;
-    for (std::size_t i = 1; i <= count; ++i) names.push_back('c' + std::to_string(i));
-    return names;
-}
-
-inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t count,
-                                                                  std::chrono::nanoseconds duration,
-                                                                  rng random) {
-    std::vector<std::chrono::nanoseconds> times;
-    while (times.size() < count) {
-        std::chrono::nanoseconds at(uniform_between(random, std::int64_t{0}, duration.count() - 1));
-        if (bernoulli(random, 0.5)) at = std::chrono::floor<std::chrono::seconds>(at);
-        times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
-    }
-    std::sort(times.begin(), times.end());
-    return times;
-}
-
-inline std::chrono::nanoseconds pull_to_second(std::chrono::nanoseconds at) {
-    const auto whole = std::chrono::floor<std::chrono::seconds>(at);
-    const std::int64_t thousandths = (at - whole) / std::chrono::milliseconds(1);
-    const std::int64_t millionths = thousandths * thousandths;
-    return whole + std::chrono::microseconds(millionths * millionths / 1'000'000);
-}
-
-inline fault_script draw_test_faults(nemesis_profile profile, trace::node_id nodes,
-                                     std::size_t clients, std::uint64_t seed) {
-
-    constexpr int paces[] = {16, 1, 4};
-    profile.between /= paces[seed % 3];
-    profile.lasting /= paces[seed % 3];
-    if (nodes < 3) profile.minority_down = false;
-
-    std::vector<std::string> names = node_names(nodes);
-    for (const std::string& name : client_names(clients)) names.push_back(name);
-    rng random(seed, "faults");
-    fault_script script = script_drawer(profile, names, random, clients).draw();
-    for (fault& f : script.faults) {
-        if (f.kind == fault_kind::calm) continue;
-        if (f.kind == fault_kind::pause || f.kind == fault_kind::freeze) {
-
-            f.amount = std::max<std::chrono::nanoseconds>(
-                pull_to_second(f.at + f.amount) - pull_to_second(f.at),
-                std::chrono::microseconds(1));
-        }
-        f.at = pull_to_second(f.at);
-    }
-    return script;
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
 #include <mutex>
 #include <thread>
 
@@ -36914,6 +36868,8 @@ struct nondeterminism {
     std::string first_text{};
     std::string second_text{};
 
+    std::string place{};
+
     template <class Out>
     void append_to(Out& out) const {
         if (!event) return void(out.append("the runs differ, but not in what was traced"));
@@ -36941,7 +36897,8 @@ public:
     exploration run(unsigned threads) {
         if (threads == 0) threads = std::thread::hardware_concurrency();
         std::vector<std::thread> others;
-        for (unsigned i = 1; i < threads && i < seeds_.count; ++i) others.emplace_back([this] { work(false); });
+        for (unsigned i = 1; i < threads && i < seeds_.count; ++i)
+            others.emplace_back([this] { work(false); });
         work(report_ != nullptr);
         for (std::thread& t : others) t.join();
         if (told_ != began_ && !failure_)
@@ -37084,6 +37041,10 @@ inline void find_difference(const trace::trace& a, const trace::trace& b, nondet
     n.event = i;
     n.first_text = text(a, i);
     n.second_text = text(b, i);
+    const trace::trace_event e = i < a.size() ? a[i] : b[i];
+    n.place = describe(e.kind);
+    if (e.node != trace::no_node) n.place += " of " + a.name(e.node);
+    append_duration(n.place.append(" at "), e.at.time_since_epoch());
 }
 
 }
@@ -37101,7 +37062,8 @@ exploration explore(const S& s, seed_range seeds, const explore_options& options
     trace::trace& recorder = options.recorder != nullptr ? *options.recorder : own;
     (void)detail::guarded_run([&] { return s.run(f.shrunk.setup, &recorder); });
     if (!options.diagram.empty())
-        detail::report(options.report, detail::draw_failure(recorder, f.shrunk.result, options.diagram));
+        detail::report(options.report,
+                       detail::draw_failure(recorder, f.shrunk.result, options.diagram));
     return sum;
 }
 
@@ -37117,6 +37079,125 @@ expected<scenario_result, nondeterminism> check_determinism(const S& s, std::uin
 }
 
 }
+
+#endif
+
+#if defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/sim/test_options.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct test_options {
+
+    trace::node_id nodes = 3;
+
+    trace::node_id clients = 0;
+
+    std::uint64_t operations = 100;
+
+    seed_range seeds{};
+
+    nemesis_profile faults{};
+
+    bool minority_down = false;
+
+    std::uint64_t shrink_runs = 1'000;
+
+    unsigned threads = 1;
+
+    std::chrono::nanoseconds timeout = std::chrono::minutes(1);
+
+    std::string diagram_directory = ".";
+
+    std::FILE* report = stderr;
+
+    [[nodiscard]] const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
+        if (const char* const bad = faults.find_bad()) return bad;
+        COTERIE_DETAIL_REFUSE_NO_LIMIT(faults.calm, "the run must end");
+        if (nodes == 0) return "nodes: expected 1 or more";
+        if (seeds.count == 0) return "seeds.count: expected 1 or more";
+        if (faults.duration.count() <= 0) return "faults.duration: expected more than 0";
+        if (timeout.count() <= 0) return "timeout: expected more than 0";
+        return nullptr;
+    }
+};
+
+}
+
+// <coterie/sim/detail/test_schedule.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
+
+inline std::vector<std::string> client_names(std::size_t count) {
+    std::vector<std::string> names;
+    for (std::size_t i = 1; i <= count; ++i) names.push_back('c' + std::to_string(i));
+    return names;
+}
+
+inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t count,
+                                                                  std::chrono::nanoseconds duration,
+                                                                  rng random) {
+    std::vector<std::chrono::nanoseconds> times;
+    while (times.size() < count) {
+        std::chrono::nanoseconds at(uniform_between(random, std::int64_t{0}, duration.count() - 1));
+        if (bernoulli(random, 0.5)) at = std::chrono::floor<std::chrono::seconds>(at);
+        times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
+    }
+    std::sort(times.begin(), times.end());
+
+    for (std::size_t i = 1; i < times.size(); ++i)
+        times[i] = std::max(times[i], times[i - 1] + std::chrono::microseconds(1));
+    return times;
+}
+
+inline std::chrono::nanoseconds pull_to_second(std::chrono::nanoseconds at) {
+    const auto whole = std::chrono::floor<std::chrono::seconds>(at);
+    const std::int64_t thousandths = (at - whole) / std::chrono::milliseconds(1);
+    const std::int64_t millionths = thousandths * thousandths;
+    return whole + std::chrono::microseconds(millionths * millionths / 1'000'000);
+}
+
+inline nemesis_profile profile_of(const test_options& options, std::uint64_t seed) {
+    nemesis_profile profile = options.faults;
+    profile.minority_down = options.minority_down && options.nodes >= 3;
+    constexpr int paces[] = {16, 1, 4, 16};
+    profile.between /= paces[seed % 4];
+    profile.lasting /= paces[seed % 4];
+
+    if (seed % 4 == 0 && profile.weights.hold > 0) {
+        profile.delay = std::max(profile.delay, std::min(profile.duration, profile.calm) / 2);
+        profile.weights.crash = 0;
+    }
+    return profile;
+}
+
+inline fault_script draw_test_faults(const test_options& options, std::uint64_t seed) {
+    std::vector<std::string> names = node_names(options.nodes);
+    for (const std::string& name : client_names(options.clients)) names.push_back(name);
+    rng random(seed, "faults");
+    fault_script script =
+        script_drawer(profile_of(options, seed), names, random, options.clients).draw();
+    for (fault& f : script.faults) {
+        if (f.kind == fault_kind::calm) continue;
+        if (f.kind == fault_kind::pause || f.kind == fault_kind::freeze) {
+
+            f.amount = std::max<std::chrono::nanoseconds>(
+                pull_to_second(f.at + f.amount) - pull_to_second(f.at),
+                std::chrono::microseconds(1));
+        }
+
+        if (f.kind == fault_kind::step && std::chrono::abs(f.amount) >= std::chrono::seconds(1))
+            f.amount = std::chrono::duration_cast<std::chrono::seconds>(f.amount);
+        f.at = pull_to_second(f.at);
+    }
+    return script;
+}
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
 #include <map>
 
 #endif
@@ -38804,49 +38885,6 @@ private:
     detail::anchor in_mailbox_;
     std::coroutine_handle<> waiting_;
     std::optional<envelope<Message>> got_;
-};
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_SIM_TEST)
-
-// <coterie/sim/test_options.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
-
-struct test_options {
-
-    trace::node_id nodes = 3;
-
-    trace::node_id clients = 0;
-
-    std::uint64_t operations = 100;
-
-    seed_range seeds{};
-
-    nemesis_profile faults{.minority_down = false};
-
-    std::uint64_t shrink_runs = 1'000;
-
-    unsigned threads = 1;
-
-    std::chrono::nanoseconds timeout = std::chrono::minutes(1);
-
-    std::string diagram_directory = ".";
-
-    std::FILE* report = stderr;
-
-    [[nodiscard]] const char* find_bad() const noexcept {
-        COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
-        if (const char* const bad = faults.find_bad()) return bad;
-        COTERIE_DETAIL_REFUSE_NO_LIMIT(faults.calm, "the run must end");
-        if (nodes == 0) return "nodes: expected 1 or more";
-        if (seeds.count == 0) return "seeds.count: expected 1 or more";
-        if (faults.duration.count() <= 0) return "faults.duration: expected more than 0";
-        if (timeout.count() <= 0) return "timeout: expected more than 0";
-        return nullptr;
-    }
 };
 
 }
@@ -43129,7 +43167,8 @@ private:
         return true;
     }
     [[nodiscard]] std::optional<replica_hash> hash_replica() override {
-        if constexpr (requires { protocol_.hash_replica(); }) return protocol_.hash_replica();
+        if constexpr (requires { std::optional<replica_hash>(protocol_.hash_replica()); })
+            return protocol_.hash_replica();
         return std::nullopt;
     }
 
@@ -45303,8 +45342,13 @@ public:
 
     template <std::invocable<coterie::host&> Start>
     void add_hosts(Start start) {
+        for (const std::string& name : names) add_host(name, start);
+    }
+
+    template <std::invocable<coterie::host&> Start>
+    trace::node_id add_host(std::string_view name, Start start) {
         if (!hosts_) hosts_.emplace(world);
-        for (const std::string& name : names) hosts_->add(name, start);
+        return hosts_->add(name, std::move(start));
     }
 
     void add_clients(callback<task<>(node&, int)> operation) {
@@ -45327,10 +45371,20 @@ public:
     }
 
     void always(std::string failure, callback<bool()> holds) {
+        expect(!played_at_, "invalid test: call always before play");
         invariants_.emplace_back(std::move(failure), std::move(holds));
     }
 
-    void play(callback<void(trace::node_id, int)> operation = {});
+    void play();
+
+    template <std::invocable<trace::node_id, int> Operation>
+    void play(Operation operation) {
+        static_assert(std::is_void_v<std::invoke_result_t<Operation&, trace::node_id, int>>,
+                      "The result of the operation would be dropped. For a coroutine use "
+                      "add_clients, and for a check run.expect");
+        node_operation_ = std::move(operation);
+        play();
+    }
 
     void run_for(std::chrono::nanoseconds d);
 
@@ -45339,7 +45393,10 @@ public:
                               std::type_identity_t<Input> input) {
         const auto id =
             history.invoke(static_cast<check::client_id>(client), std::move(input), world.now());
-        return [this, &history, id](const auto& result) { finish(history, id, result); };
+        has_recorded_ = true;
+        return [this, &history, id]<class Result = Output>(const Result& result = {}) {
+            this->finish(history, id, result);
+        };
     }
 
     void fail(std::string failure, std::optional<steady_time> at = std::nullopt) {
@@ -45368,6 +45425,7 @@ private:
 
     trial(const test_options& options, const scenario_setup& setup);
 
+    void check_setup();
     void start_operation();
     task<> run_client(node& self);
     void run_calm();
@@ -45382,6 +45440,9 @@ private:
     rng random_;
     std::vector<std::pair<std::string, callback<bool()>>> invariants_;
     std::optional<steady_time> played_at_;
+    bool is_running_ = false;
+    bool has_recorded_ = false;
+    bool has_completed_ = false;
 
     callback<void(trace::node_id, int)> node_operation_;
     int begun_by_nodes_ = 0;
@@ -45407,16 +45468,26 @@ inline trial::trial(const test_options& options, const scenario_setup& setup)
     times_.resize(static_cast<std::size_t>(setup.operations));
 }
 
-inline void trial::play(callback<void(trace::node_id, int)> operation) {
+inline void trial::check_setup() {
     expect(!played_at_, "invalid test: call play only once");
     expect((options_.clients > 0) == static_cast<bool>(client_operation_),
            "invalid test: the option `clients` and add_clients need each other");
     for (const std::string& name : names)
         expect(world.find(name).has_value(), "invalid test: add the node " + name + " before play");
+
+    std::vector<std::string> all = detail::client_names(options_.clients);
+    for (trace::node_id id = 0; id < world.node_count(); ++id) all.push_back(world.at(id).name());
+    expect(!find_unknown_node(faults_, all), "invalid setup: a fault names an unknown node");
+    for (const fault& f : faults_.faults)
+        expect(f.at - options_.faults.duration <= options_.faults.calm,
+               "invalid setup: a fault comes after the end");
+}
+
+inline void trial::play() {
+    check_setup();
     if (!result_.passed) return run_for({});
 
     played_at_ = world.now();
-    node_operation_ = std::move(operation);
     if (node_operation_) {
         unfinished_ += operations();
         for (const auto at : times_) world.after(at, [this] { start_operation(); });
@@ -45435,6 +45506,8 @@ inline void trial::play(callback<void(trace::node_id, int)> operation) {
 }
 
 inline void trial::run_for(std::chrono::nanoseconds d) {
+    if (std::exchange(is_running_, true))
+        return fail("invalid test: within an event, use world.after to wait");
     const auto after_event = [this] {
         for (auto& [failure, holds] : invariants_) expect(holds(), failure);
 #ifdef __cpp_exceptions
@@ -45442,7 +45515,13 @@ inline void trial::run_for(std::chrono::nanoseconds d) {
 #endif
         return false;
     };
-    world.run_until(after_event, d);
+
+    const auto end_programs = [this] {
+        world.record_to(nullptr);
+        for (trace::node_id id = 0; id < world.node_count(); ++id) world.crash(id);
+    };
+    coterie::detail::on_exception([&] { world.run_until(after_event, d); }, end_programs);
+    is_running_ = false;
 }
 
 inline void trial::start_operation() {
@@ -45471,13 +45550,17 @@ inline void trial::run_calm() {
     const auto patience =
         std::max<std::chrono::nanoseconds>(options_.faults.calm, std::chrono::minutes(1));
     std::chrono::nanoseconds idle{};
+    std::map<trace::node_id, int> restarts;
     while (idle < (unfinished_ > 0 ? patience : options_.faults.calm)) {
         const int before = unfinished_;
         run_for(step);
         idle = unfinished_ == before ? idle + step : std::chrono::nanoseconds();
 
-        for (trace::node_id id = 0; id < world.node_count(); ++id)
-            if (world.at(id).state() == node_state::down) world.restart(id);
+        for (trace::node_id id = 0; id < world.node_count(); ++id) {
+            if (world.at(id).state() != node_state::down) continue;
+            expect(++restarts[id] <= 10, "crash loop in the calm: " + world.at(id).name());
+            world.restart(id);
+        }
     }
     expect(unfinished_ == 0, "no progress: an operation does not end in the calm");
 }
@@ -45511,7 +45594,11 @@ void trial::finish(check::history<Input, Output>& history, check::operation_id i
 
     if (history[id].result != check::outcome::unknown) return;
     if constexpr (std::is_same_v<Result, Output> || !requires { result.error(); }) {
+        static_assert(
+            requires { Output{result}; },
+            "The result is no output of the model. Convert it in a callback of your own");
         history.complete(id, Output{result}, world.now());
+        has_completed_ = true;
     } else if (!result.has_value()) {
         if constexpr (requires { result.error().is_indeterminate; })
             if (!result.error().is_indeterminate) history.fail(id, world.now());
@@ -45571,24 +45658,28 @@ public:
     [[nodiscard]] scenario_setup setup(std::uint64_t seed) const;
     [[nodiscard]] scenario_result run(const scenario_setup& setup, trace::trace* recorder) const;
 
+    [[nodiscard]] bool is_vacuous() const noexcept { return *is_vacuous_; }
+
 private:
     scenario_result run_body(const scenario_setup& setup, trace::trace* recorder) const;
 
     test_options options_;
     std::function<void(trial&)> body_;
     scenario_result (*in_framework_)(const std::string&, bool, callback<scenario_result()>);
+    std::shared_ptr<std::atomic<bool>> is_vacuous_ = std::make_shared<std::atomic<bool>>(true);
 };
 
 inline scenario_setup test_scenario::setup(std::uint64_t seed) const {
     return {.seed = seed,
             .nodes = options_.nodes,
             .operations = options_.operations,
-            .faults =
-                detail::draw_test_faults(options_.faults, options_.nodes, options_.clients, seed)};
+            .faults = detail::draw_test_faults(options_, seed)};
 }
 
 inline scenario_result test_scenario::run(const scenario_setup& setup,
                                           trace::trace* recorder) const {
+    if (setup.nodes == 0 || (setup.operations == 0 && options_.operations > 0))
+        return {.passed = false, .failure = "invalid setup: it lacks nodes or operations"};
     const detail::hang_watch hang(setup.seed, options_.timeout);
     const detail::crash_watch crash(setup.seed);
     const std::string context =
@@ -45612,6 +45703,7 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
     });
     if (!thrown.passed) current.fail(thrown.failure);
     current.expect(current.played_at_.has_value(), "invalid test: the body must call play");
+    if (current.has_completed_ || !current.has_recorded_) *is_vacuous_ = false;
 
     scenario_result result = current.result_;
     result.hash = current.world.hash();
@@ -45620,6 +45712,10 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
 }
 
 namespace detail {
+
+inline std::string describe_difference(const nondeterminism& n) {
+    return n.place.empty() ? to_string(n) : to_string(n) + " (" + n.place + ')';
+}
 
 inline std::string describe_nondeterminism(std::uint64_t seed, const std::string& difference) {
     return "seed " + std::to_string(seed) + " is not deterministic: " + difference +
@@ -45633,7 +45729,7 @@ inline std::string explain_failure(const test_scenario& s, found_failure& found,
     const auto again = check_determinism(s, seed);
     if (!again || again->hash != found.result.hash || !same_failure(*again, found.result)) {
         const std::string difference =
-            again ? "its first run differs from later ones" : to_string(again.error());
+            again ? "its first run differs from later ones" : describe_difference(again.error());
         return describe_found(found, "") + describe_nondeterminism(seed, difference);
     }
 
@@ -45643,6 +45739,10 @@ inline std::string explain_failure(const test_scenario& s, found_failure& found,
     const shrunk_failure& shrunk = found.shrunk;
     std::string text = "seed " + std::to_string(seed) + " fails: " + shrunk.result.failure;
     text += "\nshrunk from " + describe_size(found.setup) + " to:\n" + to_string(shrunk.setup);
+    if (shrunk.setup.operations == 1 && count_faults(shrunk.setup.faults) == 0)
+        text +=
+            "# If a check counts operations, compare with run.operations(), which shrinking "
+            "lowers.\n";
     if (options.diagram_directory.empty()) return text;
 
     trace::trace recorder;
@@ -45670,12 +45770,15 @@ inline test_result run_test(const test_scenario& s, const test_options& options)
                         replay_advice(result.failure->setup.seed);
         return result;
     }
+
+    if (seeds.count >= 3 && s.is_vacuous())
+        return {"no recorded operation has completed with any seed\n"};
     for (std::uint64_t nth = 0; nth < std::min<std::uint64_t>(seeds.count, 3); ++nth) {
         const std::uint64_t seed = seeds.first + nth;
         const auto again = check_determinism(s, seed);
         if (again && again->passed) continue;
         const std::string difference =
-            again ? "later runs fail: " + again->failure : to_string(again.error());
+            again ? "later runs fail: " + again->failure : describe_difference(again.error());
         return {describe_nondeterminism(seed, difference) + replay_advice(seed)};
     }
     return result;

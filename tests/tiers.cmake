@@ -118,6 +118,7 @@ set(slow_files
     retry/shared_types
     sim/host_calls
     sim/planted_bugs
+    sim/raft_replicas
     sim/scripted_faults
     trace/shiviz
 )
@@ -140,4 +141,5 @@ set(fault_files
     replication/replicator_swarm
     replication/ring_manager
     sim/planted_bugs
+    sim/raft_replicas
 )

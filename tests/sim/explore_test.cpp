@@ -281,7 +281,7 @@ TEST_CASE("the diagram of a long run has the fault and the failure, and nothing 
     for (const char* shown : {"the cause", "beat 195!", "beat 205!", "beat 680!", "beat 700!",
                               ">stale<", "only messages near"})
         CHECK(svg.find(shown) != std::string::npos);
-    for (const char* hidden : {"beat 50!", "beat 450!", "beat 701!"})
+    for (const char* hidden : {"beat 50!", "beat 450!", "beat 701!", "nothing happens"})
         CHECK(svg.find(hidden) == std::string::npos);
 }
 

@@ -35,8 +35,8 @@ std::uint64_t check_service(const std::string& kind, sim::test_options options =
     CHECK(replay({.is_corrected = false}).failure.starts_with(kind));
     CHECK(replay({.is_corrected = true}).passed);
 
-    // Three seeds in a row cover the three paces of faults.
-    options.seeds = {.first = first_seed(), .count = seeds_or(3)};
+    // Four seeds in a row cover all profiles of faults.
+    options.seeds = {.first = first_seed(), .count = seeds_or(4)};
     CHECK(sim::test(options, Service{.is_corrected = true}));
     return failure.setup.seed;
 }
@@ -62,7 +62,6 @@ TEST_CASE("sim::test finds an acknowledgement before the end of its fsync") {
     check_service<order_service>("lost order", {.nodes = 1, .clients = 1});
 }
 
-// Few seeds have a fault that outlasts the lease, so this case is the most sensitive to a change of the default faults.
 TEST_CASE("sim::test finds a lease without fencing") {
     check_service<invoice_service>("invoice number used twice");
 }

@@ -19,6 +19,7 @@
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/text.hpp>
@@ -75,7 +76,7 @@ TEST_CASE("a failing test shrinks to a setup that replays, on any number of thre
 
 TEST_CASE("one server crashes, and the link to its client fails") {
     sim::test_options options = few_seeds(1, 1);
-    options.faults = {};
+    options.minority_down = true;
     const sim::test_scenario scenario(options, forgets_in_a_crash);
     std::set<sim::fault_kind> kinds;
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
@@ -180,6 +181,73 @@ TEST_CASE("a test that would check nothing does not pass") {
     CHECK(sim::test_options{.seeds = {.count = 0}}.find_bad() != nullptr);
 }
 
+TEST_CASE("a service that never works does not pass") {
+    const auto silent = sim::test(few_seeds(), [](sim::trial& run) {
+        check::history_of<check::register_model<int>> history;
+        run.add_nodes<tally>();
+        run.play([&](trace::node_id id, int) { (void)run.record(history, id, {}); });
+    });
+    CHECK_THAT(silent.report, Catch::StartsWith("no recorded operation has completed"));
+    const auto crashing = sim::test(few_seeds(), [](sim::trial& run) {
+        run.add_nodes([&](sim::node& self) { self.after(50ms, [&] { run.world.crash(0); }); });
+        run.play();
+    });
+    CHECK_THAT(crashing.report, Catch::StartsWith("seed 1 fails: crash loop in the calm: n1"));
+}
+
+TEST_CASE("a late invariant and a wait within an operation are refused") {
+    const auto late = sim::test(few_seeds(), [](sim::trial& run) {
+        run.add_nodes<tally>();
+        run.play();
+        run.always("never checked", [] { return true; });
+    });
+    CHECK_THAT(late.report, Catch::Contains("always before play"));
+    const auto nested = sim::test(few_seeds(), [](sim::trial& run) {
+        run.add_nodes<tally>();
+        run.play([&](trace::node_id, int) { run.run_for(1s); });
+    });
+    CHECK_THAT(nested.report, Catch::Contains("use world.after"));
+}
+
+TEST_CASE("a damaged regression test does not pass") {
+    const sim::test_scenario scenario(few_seeds(), forgets_in_a_crash);
+    for (const char* text :
+         {"", "nodes 1", "operations 1", "nodes 1\noperations 1\nat 1s restart n9",
+          "nodes 1\noperations 1\nat 700s restart n1"})
+        CHECK_THAT(sim::replay(scenario, text).value().failure, Catch::StartsWith("invalid setup"));
+}
+
+TEST_CASE("a majority crashes with any profile, unless the test forbids it") {
+    const auto body = [](sim::trial& run) {
+        run.add_nodes<tally>();
+        run.always("both down", [&] {
+            return run.world.program<tally>(0) != nullptr || run.world.program<tally>(1) != nullptr;
+        });
+        run.play();
+    };
+    sim::test_options options = few_seeds(3);
+    options.faults = {.weights = {.freeze = 0}};
+    CHECK_FALSE(sim::test(options, body));
+    options.minority_down = true;
+    CHECK(sim::test(options, body));
+}
+
+TEST_CASE("after a failure, a call in flight ends before the variables of the body") {
+    std::string order;
+    const sim::test_scenario scenario(few_seeds(1, 1), [&](sim::trial& run) {
+        const coterie::detail::scope_exit local([&] { order += "body "; });
+        run.add_nodes<tally>();
+        run.add_clients([&](sim::node& self, int) -> sim::task<> {
+            const coterie::detail::scope_exit in_flight([&] { order += "call "; });
+            run.fail("now");
+            co_await self.sleep(1s);
+        });
+        run.play();
+    });
+    CHECK(scenario.run(scenario.setup(1), nullptr).failure == "now");
+    CHECK(order == "call body ");
+}
+
 TEST_CASE("record tells completed, failed and unknown operations apart") {
     using model = check::register_model<int>;
     using result = call_result<int, int>;
@@ -197,20 +265,26 @@ TEST_CASE("record tells completed, failed and unknown operations apart") {
         const auto respond = run.record(history, 1, {.kind = check::register_call::read});
         run.run_for(3s);
         respond(result(2));
-        respond(1);
+        respond({.value = 1});
+        write(5)();
         run.run_for(3s);
         run.expect_linearizable(history, model());
     });
     std::vector<check::outcome> outcomes;
     for (const auto& operation : history) outcomes.push_back(operation.result);
     using enum check::outcome;
-    CHECK(outcomes == std::vector{completed, failed, unknown, unknown, completed});
+    CHECK(outcomes == std::vector{completed, failed, unknown, unknown, completed, completed});
     CHECK_THAT(tested.report, Catch::StartsWith("seed 1 fails: not linearizable: "));
     CHECK(tested.failure.value().result.failed_at == steady_time(3s));
 }
 
 struct plain_message {
     int number;
+};
+// Its codec does not compile, because its field has none.
+struct nested_message {
+    plain_message inner;
+    COTERIE_FIELDS(inner)
 };
 struct coded_message {
     int number = 0;
@@ -235,14 +309,15 @@ void check_content_is_compared(Make make) {
         else
             CHECK_THAT(
                 result.report,
-                Catch::StartsWith("seed 1 is not deterministic: the runs differ from event 1 on"));
+                Catch::StartsWith("seed 1 is not deterministic: the runs differ from event 1 on") &&
+                    Catch::Contains("(send of n1 at 0s)"));
     }
 }
 
 TEST_CASE("nondeterminism in the content of a message is found") {
     check_content_is_compared([](int n) { return coded_message{n}; });
     check_content_is_compared(
-        [](int n) { return std::variant<char, plain_message>(plain_message{n}); });
+        [](int n) { return std::variant<nested_message, plain_message>(plain_message{n}); });
     check_content_is_compared([](int n) { return std::vector(3, static_cast<std::byte>(n)); });
 }
 

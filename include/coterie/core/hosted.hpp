@@ -199,7 +199,8 @@ private:
         return true;
     }
     [[nodiscard]] std::optional<replica_hash> hash_replica() override {
-        if constexpr (requires { protocol_.hash_replica(); }) return protocol_.hash_replica();
+        if constexpr (requires { std::optional<replica_hash>(protocol_.hash_replica()); })
+            return protocol_.hash_replica();
         return std::nullopt;
     }
 

@@ -11,11 +11,11 @@
 // Source: Kingsbury, the nemesis of Jepsen, https://jepsen.io; for the calm at the end: Greef, "Random
 // fuzzy thoughts", TigerBeetle, 2023 (safety in the storm, liveness after it).
 
-#include <cstdio>
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <optional>
 #include <span>
 #include <string>

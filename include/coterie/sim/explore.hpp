@@ -29,14 +29,16 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/sim/detail/guarded_run.hpp>
-#include <coterie/sim/detail/failure_diagram.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/sim/detail/failure_diagram.hpp>
+#include <coterie/sim/detail/guarded_run.hpp>
+#include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>
 #include <coterie/sim/shrink.hpp>
+#include <coterie/trace/node_id.hpp>
 #include <coterie/trace/space_time_diagram.hpp>  // IWYU pragma: export
 #include <coterie/trace/trace.hpp>
 
@@ -114,6 +116,8 @@ struct nondeterminism {
     std::optional<std::size_t> event = std::nullopt;
     std::string first_text{};   // NOLINT(readability-redundant-member-init)
     std::string second_text{};  // NOLINT(readability-redundant-member-init)
+    /// The kind, the node and the time of that event: "send of n1 at 2s".
+    std::string place{};  // NOLINT(readability-redundant-member-init)
 
     /// Appends "the runs differ from event 17 on: ping 3 / ping 4".
     template <class Out>
@@ -149,7 +153,8 @@ public:
     exploration run(unsigned threads) {
         if (threads == 0) threads = std::thread::hardware_concurrency();
         std::vector<std::thread> others;
-        for (unsigned i = 1; i < threads && i < seeds_.count; ++i) others.emplace_back([this] { work(false); });
+        for (unsigned i = 1; i < threads && i < seeds_.count; ++i)
+            others.emplace_back([this] { work(false); });
         work(report_ != nullptr);
         for (std::thread& t : others) t.join();
         if (told_ != began_ && !failure_)
@@ -295,6 +300,10 @@ inline void find_difference(const trace::trace& a, const trace::trace& b, nondet
     n.event = i;
     n.first_text = text(a, i);
     n.second_text = text(b, i);
+    const trace::trace_event e = i < a.size() ? a[i] : b[i];
+    n.place = describe(e.kind);
+    if (e.node != trace::no_node) n.place += " of " + a.name(e.node);
+    append_duration(n.place.append(" at "), e.at.time_since_epoch());
 }
 
 }  // namespace detail
@@ -312,7 +321,8 @@ exploration explore(const S& s, seed_range seeds, const explore_options& options
     trace::trace& recorder = options.recorder != nullptr ? *options.recorder : own;
     (void)detail::guarded_run([&] { return s.run(f.shrunk.setup, &recorder); });
     if (!options.diagram.empty())
-        detail::report(options.report, detail::draw_failure(recorder, f.shrunk.result, options.diagram));
+        detail::report(options.report,
+                       detail::draw_failure(recorder, f.shrunk.result, options.diagram));
     return sum;
 }
 

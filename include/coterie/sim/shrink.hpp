@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/sim/fault_kind.hpp>
-#include <coterie/sim/detail/guarded_run.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/sim/detail/guarded_run.hpp>
+#include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/scenario_setup.hpp>

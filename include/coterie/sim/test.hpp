@@ -14,10 +14,12 @@
 // which remains the general form.
 
 #include <algorithm>
+#include <atomic>
 #include <concepts>
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <ostream>
 #include <span>
@@ -26,7 +28,7 @@
 #include <utility>
 
 #include <coterie/core/assert.hpp>
-#include <coterie/core/callback.hpp>
+#include <coterie/core/callback.hpp>  // IWYU pragma: keep
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
@@ -54,7 +56,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 struct [[nodiscard]] test_result {
     /// The seed, the failure, the shrunk faults and the path of the diagram. It is empty if the test has passed.
     std::string report{};  // NOLINT(readability-redundant-member-init): or g++ warns
-    /// The run that has failed. There is none if the only problem is nondeterminism, or a bad COTERIE_SEED.
+    /// The run that has failed. There is none if no single run shows the problem, as with nondeterminism.
     std::optional<found_failure> failure = std::nullopt;
 
     /// Returns whether the test has passed.
@@ -90,12 +92,16 @@ public:
     [[nodiscard]] scenario_setup setup(std::uint64_t seed) const;
     [[nodiscard]] scenario_result run(const scenario_setup& setup, trace::trace* recorder) const;
 
+    /// Returns whether each run so far has recorded operations, and completed none. Any history of those is linearizable.
+    [[nodiscard]] bool is_vacuous() const noexcept { return *is_vacuous_; }
+
 private:
     scenario_result run_body(const scenario_setup& setup, trace::trace* recorder) const;
 
     test_options options_;
     std::function<void(trial&)> body_;
     scenario_result (*in_framework_)(const std::string&, bool, callback<scenario_result()>);
+    std::shared_ptr<std::atomic<bool>> is_vacuous_ = std::make_shared<std::atomic<bool>>(true);
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -104,12 +110,13 @@ inline scenario_setup test_scenario::setup(std::uint64_t seed) const {
     return {.seed = seed,
             .nodes = options_.nodes,
             .operations = options_.operations,
-            .faults =
-                detail::draw_test_faults(options_.faults, options_.nodes, options_.clients, seed)};
+            .faults = detail::draw_test_faults(options_, seed)};
 }
 
 inline scenario_result test_scenario::run(const scenario_setup& setup,
                                           trace::trace* recorder) const {
+    if (setup.nodes == 0 || (setup.operations == 0 && options_.operations > 0))
+        return {.passed = false, .failure = "invalid setup: it lacks nodes or operations"};
     const detail::hang_watch hang(setup.seed, options_.timeout);
     const detail::crash_watch crash(setup.seed);
     const std::string context =
@@ -133,6 +140,7 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
     });
     if (!thrown.passed) current.fail(thrown.failure);
     current.expect(current.played_at_.has_value(), "invalid test: the body must call play");
+    if (current.has_completed_ || !current.has_recorded_) *is_vacuous_ = false;
 
     scenario_result result = current.result_;
     result.hash = current.world.hash();
@@ -141,6 +149,10 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
 }
 
 namespace detail {
+
+inline std::string describe_difference(const nondeterminism& n) {
+    return n.place.empty() ? to_string(n) : to_string(n) + " (" + n.place + ')';
+}
 
 inline std::string describe_nondeterminism(std::uint64_t seed, const std::string& difference) {
     return "seed " + std::to_string(seed) + " is not deterministic: " + difference +
@@ -155,7 +167,7 @@ inline std::string explain_failure(const test_scenario& s, found_failure& found,
     const auto again = check_determinism(s, seed);
     if (!again || again->hash != found.result.hash || !same_failure(*again, found.result)) {
         const std::string difference =
-            again ? "its first run differs from later ones" : to_string(again.error());
+            again ? "its first run differs from later ones" : describe_difference(again.error());
         return describe_found(found, "") + describe_nondeterminism(seed, difference);
     }
 
@@ -166,6 +178,10 @@ inline std::string explain_failure(const test_scenario& s, found_failure& found,
     const shrunk_failure& shrunk = found.shrunk;
     std::string text = "seed " + std::to_string(seed) + " fails: " + shrunk.result.failure;
     text += "\nshrunk from " + describe_size(found.setup) + " to:\n" + to_string(shrunk.setup);
+    if (shrunk.setup.operations == 1 && count_faults(shrunk.setup.faults) == 0)
+        text +=
+            "# If a check counts operations, compare with run.operations(), which shrinking "
+            "lowers.\n";
     if (options.diagram_directory.empty()) return text;
 
     trace::trace recorder;
@@ -193,12 +209,15 @@ inline test_result run_test(const test_scenario& s, const test_options& options)
                         replay_advice(result.failure->setup.seed);
         return result;
     }
+    // In a single run, the faults may keep even a correct service from completing anything.
+    if (seeds.count >= 3 && s.is_vacuous())
+        return {"no recorded operation has completed with any seed\n"};
     for (std::uint64_t nth = 0; nth < std::min<std::uint64_t>(seeds.count, 3); ++nth) {
         const std::uint64_t seed = seeds.first + nth;
         const auto again = check_determinism(s, seed);
         if (again && again->passed) continue;
         const std::string difference =
-            again ? "later runs fail: " + again->failure : to_string(again.error());
+            again ? "later runs fail: " + again->failure : describe_difference(again.error());
         return {describe_nondeterminism(seed, difference) + replay_advice(seed)};
     }
     return result;

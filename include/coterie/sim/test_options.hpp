@@ -25,8 +25,11 @@ struct test_options {
     std::uint64_t operations = 100;
     /// The environment variable COTERIE_SEED replaces these by one seed.
     seed_range seeds{};
-    /// Two of three seeds draw shorter and more frequent faults. `minority_down` applies only from three nodes on.
-    nemesis_profile faults{.minority_down = false};
+    /// Seeds take turns at 1, 4 and 16 times this pace. Unless `weights.hold` is 0, every fourth seed has no crash,
+    /// and delays messages by up to half of `duration` or `calm`, whichever is less.
+    nemesis_profile faults{};
+    /// Whether a majority of three or more nodes stays up. It replaces `faults.minority_down`, whose default is true.
+    bool minority_down = false;
     /// The most runs that shrinking tries.
     std::uint64_t shrink_runs = 1'000;
     /// The number of threads; 0: one for each core. With several, the body must share no mutable data between runs,

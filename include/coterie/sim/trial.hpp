@@ -22,8 +22,9 @@
 #include <coterie/check/model.hpp>
 #include <coterie/check/verdict.hpp>
 #include <coterie/core/assert.hpp>
-#include <coterie/core/callback.hpp>
+#include <coterie/core/callback.hpp>  // IWYU pragma: keep
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
@@ -70,8 +71,13 @@ public:
     /// Runs a host on each node, and calls `start(coterie::host&)` at each of its starts.
     template <std::invocable<coterie::host&> Start>
     void add_hosts(Start start) {
+        for (const std::string& name : names) add_host(name, start);
+    }
+    /// Adds one host, at any time. Faults are drawn only for `names`. Returns: its number.
+    template <std::invocable<coterie::host&> Start>
+    trace::node_id add_host(std::string_view name, Start start) {
         if (!hosts_) hosts_.emplace(world);
-        for (const std::string& name : names) hosts_->add(name, start);
+        return hosts_->add(name, std::move(start));
     }
     /// Has the clients share the operations, once `play` begins. Each awaits one `operation(self, number)` at a time.
     void add_clients(callback<task<>(node&, int)> operation) {
@@ -96,14 +102,24 @@ public:
 
     /// Checks `holds()` after each event of `play` and `run_for`.
     void always(std::string failure, callback<bool()> holds) {
+        expect(!played_at_, "invalid test: call always before play");
         invariants_.emplace_back(std::move(failure), std::move(holds));
     }
 
     /// Runs the faults and the operations, and then the calm. Afterwards it compares the replicas of Raft.
     ///
-    /// It calls `operation(id, number)` for each number from 0 on, within a random node that is up. The times of faults
-    /// count from this call. A failure ends the body by an exception; without exceptions the run goes on.
-    void play(callback<void(trace::node_id, int)> operation = {});
+    /// The times of faults count from this call. In the calm, a node that crashes is restarted. A failure ends the body
+    /// by an exception; without exceptions the run goes on.
+    void play();
+    /// Also calls `operation(id, number)` for each number from 0 on, within a random node that is up.
+    template <std::invocable<trace::node_id, int> Operation>
+    void play(Operation operation) {
+        static_assert(std::is_void_v<std::invoke_result_t<Operation&, trace::node_id, int>>,
+                      "The result of the operation would be dropped. For a coroutine use "
+                      "add_clients, and for a check run.expect");
+        node_operation_ = std::move(operation);
+        play();
+    }
     /// Runs the simulation before or after `play`, and checks the invariants.
     void run_for(std::chrono::nanoseconds d);
 
@@ -115,7 +131,10 @@ public:
                               std::type_identity_t<Input> input) {
         const auto id =
             history.invoke(static_cast<check::client_id>(client), std::move(input), world.now());
-        return [this, &history, id](const auto& result) { this->finish(history, id, result); };
+        has_recorded_ = true;
+        return [this, &history, id]<class Result = Output>(const Result& result = {}) {
+            this->finish(history, id, result);
+        };
     }
 
     /// Fails the run. The text before a colon is the kind of failure, which shrinking keeps. The diagram ends `at`.
@@ -145,6 +164,7 @@ private:
 
     trial(const test_options& options, const scenario_setup& setup);
 
+    void check_setup();
     void start_operation();
     task<> run_client(node& self);
     void run_calm();
@@ -159,6 +179,9 @@ private:
     rng random_;
     std::vector<std::pair<std::string, callback<bool()>>> invariants_;
     std::optional<steady_time> played_at_;
+    bool is_running_ = false;
+    bool has_recorded_ = false;
+    bool has_completed_ = false;
 
     callback<void(trace::node_id, int)> node_operation_;
     int begun_by_nodes_ = 0;
@@ -187,16 +210,27 @@ inline trial::trial(const test_options& options, const scenario_setup& setup)
     times_.resize(static_cast<std::size_t>(setup.operations));
 }
 
-inline void trial::play(callback<void(trace::node_id, int)> operation) {
+// Each of these mistakes would let a test pass that has checked nothing.
+inline void trial::check_setup() {
     expect(!played_at_, "invalid test: call play only once");
     expect((options_.clients > 0) == static_cast<bool>(client_operation_),
            "invalid test: the option `clients` and add_clients need each other");
     for (const std::string& name : names)
         expect(world.find(name).has_value(), "invalid test: add the node " + name + " before play");
+
+    std::vector<std::string> all = detail::client_names(options_.clients);
+    for (trace::node_id id = 0; id < world.node_count(); ++id) all.push_back(world.at(id).name());
+    expect(!find_unknown_node(faults_, all), "invalid setup: a fault names an unknown node");
+    for (const fault& f : faults_.faults)
+        expect(f.at - options_.faults.duration <= options_.faults.calm,
+               "invalid setup: a fault comes after the end");
+}
+
+inline void trial::play() {
+    check_setup();
     if (!result_.passed) return run_for({});
 
     played_at_ = world.now();
-    node_operation_ = std::move(operation);
     if (node_operation_) {
         unfinished_ += operations();
         for (const auto at : times_) world.after(at, [this] { start_operation(); });
@@ -216,6 +250,8 @@ inline void trial::play(callback<void(trace::node_id, int)> operation) {
 }
 
 inline void trial::run_for(std::chrono::nanoseconds d) {
+    if (std::exchange(is_running_, true))
+        return fail("invalid test: within an event, use world.after to wait");
     const auto after_event = [this] {
         for (auto& [failure, holds] : invariants_) expect(holds(), failure);
 #ifdef __cpp_exceptions
@@ -223,7 +259,13 @@ inline void trial::run_for(std::chrono::nanoseconds d) {
 #endif
         return false;
     };
-    world.run_until(after_event, d);
+    // An exception destroys the variables of the body, and calls in flight may refer to them. So the programs end first.
+    const auto end_programs = [this] {
+        world.record_to(nullptr);
+        for (trace::node_id id = 0; id < world.node_count(); ++id) world.crash(id);
+    };
+    coterie::detail::on_exception([&] { world.run_until(after_event, d); }, end_programs);
+    is_running_ = false;
 }
 
 inline void trial::start_operation() {
@@ -253,13 +295,17 @@ inline void trial::run_calm() {
     const auto patience =
         std::max<std::chrono::nanoseconds>(options_.faults.calm, std::chrono::minutes(1));
     std::chrono::nanoseconds idle{};
+    std::map<trace::node_id, int> restarts;
     while (idle < (unfinished_ > 0 ? patience : options_.faults.calm)) {
         const int before = unfinished_;
         run_for(step);
         idle = unfinished_ == before ? idle + step : std::chrono::nanoseconds();
         // A write that has failed before the calm can still crash its node in the calm.
-        for (trace::node_id id = 0; id < world.node_count(); ++id)
-            if (world.at(id).state() == node_state::down) world.restart(id);
+        for (trace::node_id id = 0; id < world.node_count(); ++id) {
+            if (world.at(id).state() != node_state::down) continue;
+            expect(++restarts[id] <= 10, "crash loop in the calm: " + world.at(id).name());
+            world.restart(id);
+        }
     }
     expect(unfinished_ == 0, "no progress: an operation does not end in the calm");
 }
@@ -294,7 +340,11 @@ void trial::finish(check::history<Input, Output>& history, check::operation_id i
     // The network may duplicate a response.
     if (history[id].result != check::outcome::unknown) return;
     if constexpr (std::is_same_v<Result, Output> || !requires { result.error(); }) {
+        static_assert(
+            requires { Output{result}; },
+            "The result is no output of the model. Convert it in a callback of your own");
         history.complete(id, Output{result}, world.now());
+        has_completed_ = true;
     } else if (!result.has_value()) {
         if constexpr (requires { result.error().is_indeterminate; })
             if (!result.error().is_indeterminate) history.fail(id, world.now());

@@ -36,6 +36,8 @@ struct diagram_options {
     std::size_t max_events = 2000;
     /// The largest width, in pixels. A diagram can take about 800 in any case.
     double max_width = 10'000;
+    /// Whether the trace lacks events, so that the legend must not say that nothing happens in its gaps.
+    bool is_excerpt = false;
 
     /// Returns null: every value of these options is valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }

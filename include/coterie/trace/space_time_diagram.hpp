@@ -112,9 +112,9 @@ inline void draw_axis(diagram_canvas& canvas) {
     const double start = canvas.at.x(steady_time::min());
     for (const axis_skip& s : canvas.at.axis.skips()) {
         canvas.svg("<g><title>", svg_text(duration_text(s.length)),
-                   " in which nothing happens, cut short</title><rect class=\"skip\" x=\"",
-                   start + s.from + 5, "\" y=\"", top, "\" width=\"", s.until - s.from - 10,
-                   "\" height=\"", bottom - top + 6,
+                   canvas.options.is_excerpt ? " not drawn" : " in which nothing happens",
+                   ", cut short</title><rect class=\"skip\" x=\"", start + s.from + 5, "\" y=\"",
+                   top, "\" width=\"", s.until - s.from - 10, "\" height=\"", bottom - top + 6,
                    "\" rx=\"4\"/><text class=\"dim\" "
                    "text-anchor=\"middle\" font-style=\"italic\" x=\"",
                    start + (s.from + s.until) / 2, "\" y=\"", bottom + 36, "\">+",

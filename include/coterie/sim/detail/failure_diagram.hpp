@@ -41,6 +41,8 @@ inline std::vector<bool> choose_events(const trace::trace& run, std::size_t end)
         const std::size_t last = std::min(event + reach, end);
         for (std::size_t i = event - std::min(event, reach); i < last; ++i) is_chosen[i] = true;
     };
+    if (notes.size() <= room / 2)
+        for (const std::size_t note : notes) is_chosen[note] = true;
     choose_around(end, room / 2);
     for (const std::size_t event : causes) choose_around(event, room / 4 / causes.size());
     return is_chosen;
@@ -69,10 +71,11 @@ inline std::string failure_svg(const trace::trace& run, const scenario_result& r
     }
 
     std::string title = result.failure.substr(0, result.failure.find('\n'));
-    if (excerpt.size() < end) title += " (only messages near the faults and the failure are drawn)";
+    const bool has_gaps = excerpt.size() < end;
+    if (has_gaps) title += " (only messages near the faults and the failure are drawn)";
     const std::string kind = result.failure.substr(0, result.failure.find_first_of(":\n"));
     excerpt.record(until, trace::trace_kind::fault, trace::no_node, trace::no_node, 0, kind);
-    return trace::to_svg(excerpt, {.title = title});
+    return trace::to_svg(excerpt, {.title = title, .is_excerpt = has_gaps});
 }
 
 /// Draws the run of a failure into a file. Returns: a line for the report.

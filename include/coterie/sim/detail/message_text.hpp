@@ -6,18 +6,19 @@
 // A message says its own label: by a text form (core/text.hpp), or by a `to_string(message)` in its namespace. Without
 // one, a number or a text is its own label, and a struct is labelled with the name of its type.
 
-#include <span>
-#include <cstdio>
 #include <concepts>
 #include <cstddef>
+#include <cstdio>
 #include <iterator>
+#include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
-#include <coterie/trace/trace_hash.hpp>
-#include <coterie/core/wire.hpp>
 #include <coterie/core/text.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/trace/trace_hash.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
@@ -92,24 +93,26 @@ inline std::string short_hash(std::span<const std::byte> bytes) {
 }
 
 /// Returns " #" and a hash of the content of a message, or nothing if its type hides the content.
-template <class M>
+template <bool MayEncode = true, class M>
 std::string content_mark(const M& m, const std::string& label) {
     if constexpr (byte_message<const M>) {
         return " #" + short_hash(std::as_bytes(std::span(std::data(m), std::size(m))));
     } else if constexpr (std::is_same_v<M, host_packet>) {
         return detail::content_mark(m.bytes, label);
-    } else if constexpr (encodable<M>) {
+    } else if constexpr (MayEncode && encodable<M>) {
         return detail::content_mark(coterie::detail::encoding<M>::for_digest(m), label);
     } else if constexpr (variant_message<M>) {
-        return visit([&](const auto& held) { return detail::content_mark(held, label); }, m);
+        // Nothing else encodes this variant, so the codec of an alternative may not even compile.
+        return visit([&](const auto& held) { return detail::content_mark<false>(held, label); }, m);
     } else if constexpr (std::has_unique_object_representations_v<M>) {
-        return detail::content_mark(std::as_bytes(std::span(&m, 1)), label);
+        return detail::content_mark(std::as_bytes(std::span(std::addressof(m), 1)), label);
     } else {
         // Padding and owning pointers differ between equal messages, so only the label can be compared.
         if (std::is_empty_v<M> || label != type_name<M>()) return {};
         [[maybe_unused]] static const int once = std::fprintf(
             stderr,
-            "the check of determinism cannot read the message `%s`: give it COTERIE_FIELDS or a to_string\n",
+            "the check of determinism cannot read the message `%s`: give it a to_string, "
+            "or COTERIE_FIELDS to all structs of its network\n",
             label.c_str());
         return {};
     }

@@ -14,12 +14,13 @@
 #include <string>
 #include <vector>
 
+#include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/scenario_setup.hpp>
-#include <coterie/trace/node_id.hpp>
+#include <coterie/sim/test_options.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
@@ -40,6 +41,9 @@ inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t 
         times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
     }
     std::sort(times.begin(), times.end());
+    // No two real requests read the same time.
+    for (std::size_t i = 1; i < times.size(); ++i)
+        times[i] = std::max(times[i], times[i - 1] + std::chrono::microseconds(1));
     return times;
 }
 
@@ -52,19 +56,29 @@ inline std::chrono::nanoseconds pull_to_second(std::chrono::nanoseconds at) {
     return whole + std::chrono::microseconds(millionths * millionths / 1'000'000);
 }
 
-/// Draws the faults of a seed. The clients get only the faults of links.
-inline fault_script draw_test_faults(nemesis_profile profile, trace::node_id nodes,
-                                     std::size_t clients, std::uint64_t seed) {
-    // Some bugs need a fault that outlasts a timeout, and others several faults within one. Seeds take turns.
-    constexpr int paces[] = {16, 1, 4};
-    profile.between /= paces[seed % 3];
-    profile.lasting /= paces[seed % 3];
-    if (nodes < 3) profile.minority_down = false;
+/// Returns the profile of a seed. Some bugs need several faults within one timeout, and others a message that outlasts
+/// a lease. No one profile finds both, so seeds take turns.
+inline nemesis_profile profile_of(const test_options& options, std::uint64_t seed) {
+    nemesis_profile profile = options.faults;
+    profile.minority_down = options.minority_down && options.nodes >= 3;
+    constexpr int paces[] = {16, 1, 4, 16};
+    profile.between /= paces[seed % 4];
+    profile.lasting /= paces[seed % 4];
+    // A service that tolerates held links must tolerate any delay. Frequent crashes would keep it from granting leases.
+    if (seed % 4 == 0 && profile.weights.hold > 0) {
+        profile.delay = std::max(profile.delay, std::min(profile.duration, profile.calm) / 2);
+        profile.weights.crash = 0;
+    }
+    return profile;
+}
 
-    std::vector<std::string> names = node_names(nodes);
-    for (const std::string& name : client_names(clients)) names.push_back(name);
+/// Draws the faults of a seed. The clients get only the faults of links.
+inline fault_script draw_test_faults(const test_options& options, std::uint64_t seed) {
+    std::vector<std::string> names = node_names(options.nodes);
+    for (const std::string& name : client_names(options.clients)) names.push_back(name);
     rng random(seed, "faults");
-    fault_script script = script_drawer(profile, names, random, clients).draw();
+    fault_script script =
+        script_drawer(profile_of(options, seed), names, random, options.clients).draw();
     for (fault& f : script.faults) {
         if (f.kind == fault_kind::calm) continue;
         if (f.kind == fault_kind::pause || f.kind == fault_kind::freeze) {
@@ -73,6 +87,9 @@ inline fault_script draw_test_faults(nemesis_profile profile, trace::node_id nod
                 pull_to_second(f.at + f.amount) - pull_to_second(f.at),
                 std::chrono::microseconds(1));
         }
+        // After a step by whole seconds, a later operation can read the very time of an earlier one.
+        if (f.kind == fault_kind::step && std::chrono::abs(f.amount) >= std::chrono::seconds(1))
+            f.amount = std::chrono::duration_cast<std::chrono::seconds>(f.amount);
         f.at = pull_to_second(f.at);
     }
     return script;

@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/core/detail/platform.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/platform.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/task.hpp>  // IWYU pragma: keep (where there are exceptions)

@@ -83,7 +83,8 @@ private:
              {"fault", has_event(trace_kind::fault),
               &diagram_legend::legend_sign<trace_kind::fault>},
              {"partition", !canvas_.at.divisions.empty(), &diagram_legend::legend_wall},
-             {"nothing happens", !canvas_.at.axis.skips().empty(), &diagram_legend::legend_skip}}};
+             {canvas_.options.is_excerpt ? "not drawn" : "nothing happens",
+              !canvas_.at.axis.skips().empty(), &diagram_legend::legend_skip}}};
     }
 
     [[nodiscard]] bool has_arrow(message_arrow::kind k) const {
