@@ -45332,6 +45332,7 @@ public:
     template <class Program, class... Arguments>
     void add_nodes(Arguments&&... arguments) {
         for (const std::string& name : names)
+
             world.add<Program>(name, static_cast<Arguments>(arguments)...);
     }
 
@@ -45371,7 +45372,7 @@ public:
     }
 
     void always(std::string failure, callback<bool()> holds) {
-        expect(!played_at_, "invalid test: call always before play");
+        expect(!has_played_, "invalid test: call always before play");
         invariants_.emplace_back(std::move(failure), std::move(holds));
     }
 
@@ -45439,7 +45440,8 @@ private:
     std::vector<std::chrono::nanoseconds> times_;
     rng random_;
     std::vector<std::pair<std::string, callback<bool()>>> invariants_;
-    std::optional<steady_time> played_at_;
+    steady_time played_at_;
+    bool has_played_ = false;
     bool is_running_ = false;
     bool has_recorded_ = false;
     bool has_completed_ = false;
@@ -45469,7 +45471,7 @@ inline trial::trial(const test_options& options, const scenario_setup& setup)
 }
 
 inline void trial::check_setup() {
-    expect(!played_at_, "invalid test: call play only once");
+    expect(!has_played_, "invalid test: call play only once");
     expect((options_.clients > 0) == static_cast<bool>(client_operation_),
            "invalid test: the option `clients` and add_clients need each other");
     for (const std::string& name : names)
@@ -45487,6 +45489,7 @@ inline void trial::play() {
     check_setup();
     if (!result_.passed) return run_for({});
 
+    has_played_ = true;
     played_at_ = world.now();
     if (node_operation_) {
         unfinished_ += operations();
@@ -45496,7 +45499,7 @@ inline void trial::play() {
     for (const std::string& name : detail::client_names(options_.clients))
         world.add(name, [this](node& self) { return run_client(self); });
 
-    for (fault& f : faults_.faults) f.at = saturating_add(*played_at_, f.at).time_since_epoch();
+    for (fault& f : faults_.faults) f.at = saturating_add(played_at_, f.at).time_since_epoch();
     run_script(world, faults_);
     run_for(options_.faults.duration);
     run_calm();
@@ -45525,8 +45528,10 @@ inline void trial::run_for(std::chrono::nanoseconds d) {
 }
 
 inline void trial::start_operation() {
-    node& chosen =
-        world.at(*world.find(names[coterie::detail::index_below(random_, names.size())]));
+    const std::string& name = names[coterie::detail::index_below(random_, names.size())];
+    const std::optional<trace::node_id> id = world.find(name);
+    COTERIE_ASSERT(id.has_value());
+    node& chosen = world.at(*id);
     if (chosen.state() != node_state::up)
         return world.after(std::chrono::milliseconds(10), [this] { start_operation(); });
     const int number = begun_by_nodes_++;
@@ -45538,7 +45543,7 @@ inline void trial::start_operation() {
 inline task<> trial::run_client(node& self) {
     while (begun_by_clients_ < operations()) {
         const int number = begun_by_clients_++;
-        const steady_time due = *played_at_ + times_[static_cast<std::size_t>(number)];
+        const steady_time due = played_at_ + times_[static_cast<std::size_t>(number)];
         co_await self.sleep(due - world.now());
         co_await client_operation_(self, number);
         --unfinished_;
@@ -45580,9 +45585,9 @@ inline bool trial::compare_replicas() {
                                                      machine.name(), own.hash);
             const auto& [other, hash] = entry.first->second;
             if (hash == own.hash) return;
-            fail("replicas differ: " + other + " and " + machine.name() + " have applied " +
-                 std::to_string(own.index) + " entries of \"" + name +
-                 "\". Does apply depend on more than the state and the command?");
+            std::string text = "replicas differ: " + other + " and " + machine.name();
+            text += " have applied " + std::to_string(own.index) + " entries of " + name;
+            fail(text + ". Does apply depend on more than the state and the command?");
         });
     }
     return is_level;
@@ -45702,7 +45707,7 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
         return scenario_result();
     });
     if (!thrown.passed) current.fail(thrown.failure);
-    current.expect(current.played_at_.has_value(), "invalid test: the body must call play");
+    current.expect(current.has_played_, "invalid test: the body must call play");
     if (current.has_completed_ || !current.has_recorded_) *is_vacuous_ = false;
 
     scenario_result result = current.result_;

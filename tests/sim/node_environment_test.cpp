@@ -24,7 +24,9 @@ namespace {
 namespace node_environment_test {
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 TEST_CASE("ids follow the seed and the wall clock of their node, and differ after a restart") {
     const auto ids_of = [](std::uint64_t seed) {
@@ -35,14 +37,14 @@ TEST_CASE("ids follow the seed and the wall clock of their node, and differ afte
             ids.push_back(generator.next().value());
         });
         world.restart(0);
-        world.step_clock(0, 5s);
+        world.step_clock(0, seconds(5));
         world.restart(0);
         return ids;
     };
     const auto ids = ids_of(1);
     CHECK(ids[0].timestamp() == sim::world_options().start);
     CHECK(ids[1] != ids[0]);
-    CHECK(ids[2].timestamp() == ids[0].timestamp() + 5s);
+    CHECK(ids[2].timestamp() == ids[0].timestamp() + seconds(5));
     CHECK(ids_of(1) == ids);
     CHECK(ids_of(2) != ids);
 }
@@ -60,7 +62,7 @@ struct retried {
         world.add("n1", [&](sim::node& self) -> sim::task<> {
             last = co_await adapt::with_retry(self, policy, attempt);
         });
-        world.run_for(1h);
+        world.run_for(hours(1));
     }
     std::vector<steady_time> times;
     std::optional<Result> last;
@@ -74,11 +76,12 @@ TEST_CASE("a retry on a node waits in simulated time, with jitter from the seed"
     CHECK(call.last.value().value() == 7);
     REQUIRE(call.times.size() == 3);
     CHECK(call.times[1] > call.times[0]);
-    CHECK(call.times[1] <= call.times[0] + 100ms);
+    CHECK(call.times[1] <= call.times[0] + milliseconds(100));
     CHECK(retried({}, results).times == call.times);
     CHECK(retried({}, results, 2).times != call.times);
     CHECK(retried({.max_attempts = 2}, results).last.value().error() == refused.error());
-    CHECK(retried({.total_time = 0s}, results).last.value().error() == std::errc::timed_out);
+    CHECK(retried({.total_time = seconds(0)}, results).last.value().error() ==
+          std::errc::timed_out);
 }
 
 TEST_CASE("a node retries false only if the call is idempotent") {

@@ -19,7 +19,8 @@ namespace {
 namespace raft_replicas_test {
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 // `mood` stands for rand(): it is not a part of the replicated state, and no message shows it.
 struct sum_in_memory {
@@ -53,8 +54,9 @@ struct sum_on_disk {
 // The writes never end, so the followers are often behind their leader.
 template <class Hosted>
 void keep_writing(host& node, Hosted& shared) {
-    shared.submit(1, 1s,
-                  [&](const auto&) { node.after(5ms, [&] { keep_writing(node, shared); }); });
+    shared.submit(1, seconds(1), [&](const auto&) {
+        node.after(milliseconds(5), [&] { keep_writing(node, shared); });
+    });
 }
 
 template <class Make>
@@ -71,7 +73,7 @@ void check_replicas_are_compared(Make make) {
         run.play();
     };
     const sim::test_options options{.seeds = {.count = 1},
-                                    .faults = {.duration = 2s, .calm = 5s},
+                                    .faults = {.duration = seconds(2), .calm = seconds(5)},
                                     .shrink_runs = 0,
                                     .diagram_directory = "",
                                     .report = nullptr};

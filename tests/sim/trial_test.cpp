@@ -35,7 +35,9 @@ namespace {
 namespace trial_test {
 
 using namespace coterie;
-using namespace std::chrono_literals;
+using std::chrono::hours;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
 sim::test_options few_seeds(trace::node_id nodes = 1, trace::node_id clients = 0) {
     return {.nodes = nodes,
@@ -96,10 +98,10 @@ TEST_CASE("each operation runs once, on a node that is up, and faults count from
     CHECK(sim::test(few_seeds(2), [](sim::trial& run) {
         std::vector<int> numbers;
         run.add_nodes([&](sim::node& self) {
-            run.expect(self.incarnation() == 1 || run.world.now() >= steady_time(1h),
+            run.expect(self.incarnation() == 1 || run.world.now() >= steady_time(hours(1)),
                        "early restart");
         });
-        run.run_for(1h);
+        run.run_for(hours(1));
         run.play([&](trace::node_id id, int number) {
             run.expect(run.world.at(id).state() == sim::node_state::up, "not up");
             numbers.push_back(number);
@@ -116,14 +118,14 @@ TEST_CASE("slow clients finish, and the whole calm follows") {
         steady_time last;
         run.add_nodes<tally>();
         run.add_clients([&](sim::node& self, int number) -> sim::task<> {
-            co_await self.sleep(5s);
+            co_await self.sleep(seconds(5));
             run.expect(numbers.insert(number).second, "repeated");
             last = run.world.now();
         });
-        run.world.after(40s, [&] { run.world.crash(0); });
+        run.world.after(seconds(40), [&] { run.world.crash(0); });
         run.play();
         run.expect(numbers.size() == 100, "left out");
-        run.expect(run.world.now() >= last + 30s, "short calm");
+        run.expect(run.world.now() >= last + seconds(30), "short calm");
         run.expect(run.world.at(0).state() == sim::node_state::up, "down");
     }));
 }
@@ -143,14 +145,14 @@ TEST_CASE("an invariant that one event breaks ends the body there") {
     const auto result = sim::test(few_seeds(), [&](sim::trial& run) {
         bool holds = true;
         run.add_nodes<tally>();
-        run.world.after(7s, [&] { holds = false; });
-        run.world.after(7s, [&] { holds = true; });
+        run.world.after(seconds(7), [&] { holds = false; });
+        run.world.after(seconds(7), [&] { holds = true; });
         run.always("blink", [&] { return holds; });
         run.play();
         has_gone_on = true;
     });
     CHECK(result.failure.value().result.failure == "blink");
-    CHECK(result.failure.value().result.failed_at == steady_time(7s));
+    CHECK(result.failure.value().result.failed_at == steady_time(seconds(7)));
     CHECK_FALSE(has_gone_on);
 }
 
@@ -189,7 +191,8 @@ TEST_CASE("a service that never works does not pass") {
     });
     CHECK_THAT(silent.report, Catch::StartsWith("no recorded operation has completed"));
     const auto crashing = sim::test(few_seeds(), [](sim::trial& run) {
-        run.add_nodes([&](sim::node& self) { self.after(50ms, [&] { run.world.crash(0); }); });
+        run.add_nodes(
+            [&](sim::node& self) { self.after(milliseconds(50), [&] { run.world.crash(0); }); });
         run.play();
     });
     CHECK_THAT(crashing.report, Catch::StartsWith("seed 1 fails: crash loop in the calm: n1"));
@@ -204,7 +207,7 @@ TEST_CASE("a late invariant and a wait within an operation are refused") {
     CHECK_THAT(late.report, Catch::Contains("always before play"));
     const auto nested = sim::test(few_seeds(), [](sim::trial& run) {
         run.add_nodes<tally>();
-        run.play([&](trace::node_id, int) { run.run_for(1s); });
+        run.play([&](trace::node_id, int) { run.run_for(seconds(1)); });
     });
     CHECK_THAT(nested.report, Catch::Contains("use world.after"));
 }
@@ -240,7 +243,7 @@ TEST_CASE("after a failure, a call in flight ends before the variables of the bo
         run.add_clients([&](sim::node& self, int) -> sim::task<> {
             const coterie::detail::scope_exit in_flight([&] { order += "call "; });
             run.fail("now");
-            co_await self.sleep(1s);
+            co_await self.sleep(seconds(1));
         });
         run.play();
     });
@@ -263,11 +266,11 @@ TEST_CASE("record tells completed, failed and unknown operations apart") {
                         call_error<int>{.code = call_errc::timed_out, .is_indeterminate = true}));
         write(4)(expected<int, int>(unexpect, 0));
         const auto respond = run.record(history, 1, {.kind = check::register_call::read});
-        run.run_for(3s);
+        run.run_for(seconds(3));
         respond(result(2));
         respond({.value = 1});
         write(5)();
-        run.run_for(3s);
+        run.run_for(seconds(3));
         run.expect_linearizable(history, model());
     });
     std::vector<check::outcome> outcomes;
@@ -275,7 +278,7 @@ TEST_CASE("record tells completed, failed and unknown operations apart") {
     using enum check::outcome;
     CHECK(outcomes == std::vector{completed, failed, unknown, unknown, completed, completed});
     CHECK_THAT(tested.report, Catch::StartsWith("seed 1 fails: not linearizable: "));
-    CHECK(tested.failure.value().result.failed_at == steady_time(3s));
+    CHECK(tested.failure.value().result.failed_at == steady_time(seconds(3)));
 }
 
 struct plain_message {

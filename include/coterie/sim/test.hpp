@@ -139,7 +139,7 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
         return scenario_result();
     });
     if (!thrown.passed) current.fail(thrown.failure);
-    current.expect(current.played_at_.has_value(), "invalid test: the body must call play");
+    current.expect(current.has_played_, "invalid test: the body must call play");
     if (current.has_completed_ || !current.has_recorded_) *is_vacuous_ = false;
 
     scenario_result result = current.result_;

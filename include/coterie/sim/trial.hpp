@@ -61,6 +61,7 @@ public:
     template <class Program, class... Arguments>
     void add_nodes(Arguments&&... arguments) {
         for (const std::string& name : names)
+            // NOLINTNEXTLINE(readability-redundant-casting): it copies an rvalue for each node
             world.add<Program>(name, static_cast<Arguments>(arguments)...);
     }
     /// Calls `start(node&)`, a function or a coroutine, at each start of each node.
@@ -102,7 +103,7 @@ public:
 
     /// Checks `holds()` after each event of `play` and `run_for`.
     void always(std::string failure, callback<bool()> holds) {
-        expect(!played_at_, "invalid test: call always before play");
+        expect(!has_played_, "invalid test: call always before play");
         invariants_.emplace_back(std::move(failure), std::move(holds));
     }
 
@@ -178,7 +179,8 @@ private:
     std::vector<std::chrono::nanoseconds> times_;
     rng random_;
     std::vector<std::pair<std::string, callback<bool()>>> invariants_;
-    std::optional<steady_time> played_at_;
+    steady_time played_at_;
+    bool has_played_ = false;
     bool is_running_ = false;
     bool has_recorded_ = false;
     bool has_completed_ = false;
@@ -212,7 +214,7 @@ inline trial::trial(const test_options& options, const scenario_setup& setup)
 
 // Each of these mistakes would let a test pass that has checked nothing.
 inline void trial::check_setup() {
-    expect(!played_at_, "invalid test: call play only once");
+    expect(!has_played_, "invalid test: call play only once");
     expect((options_.clients > 0) == static_cast<bool>(client_operation_),
            "invalid test: the option `clients` and add_clients need each other");
     for (const std::string& name : names)
@@ -230,6 +232,7 @@ inline void trial::play() {
     check_setup();
     if (!result_.passed) return run_for({});
 
+    has_played_ = true;
     played_at_ = world.now();
     if (node_operation_) {
         unfinished_ += operations();
@@ -239,7 +242,7 @@ inline void trial::play() {
     for (const std::string& name : detail::client_names(options_.clients))
         world.add(name, [this](node& self) { return run_client(self); });
 
-    for (fault& f : faults_.faults) f.at = saturating_add(*played_at_, f.at).time_since_epoch();
+    for (fault& f : faults_.faults) f.at = saturating_add(played_at_, f.at).time_since_epoch();
     run_script(world, faults_);
     run_for(options_.faults.duration);
     run_calm();
@@ -269,8 +272,10 @@ inline void trial::run_for(std::chrono::nanoseconds d) {
 }
 
 inline void trial::start_operation() {
-    node& chosen =
-        world.at(*world.find(names[coterie::detail::index_below(random_, names.size())]));
+    const std::string& name = names[coterie::detail::index_below(random_, names.size())];
+    const std::optional<trace::node_id> id = world.find(name);
+    COTERIE_ASSERT(id.has_value());
+    node& chosen = world.at(*id);
     if (chosen.state() != node_state::up)
         return world.after(std::chrono::milliseconds(10), [this] { start_operation(); });
     const int number = begun_by_nodes_++;
@@ -282,7 +287,7 @@ inline void trial::start_operation() {
 inline task<> trial::run_client(node& self) {
     while (begun_by_clients_ < operations()) {
         const int number = begun_by_clients_++;
-        const steady_time due = *played_at_ + times_[static_cast<std::size_t>(number)];
+        const steady_time due = played_at_ + times_[static_cast<std::size_t>(number)];
         co_await self.sleep(due - world.now());
         co_await client_operation_(self, number);
         --unfinished_;
@@ -326,9 +331,9 @@ inline bool trial::compare_replicas() {
                                                      machine.name(), own.hash);
             const auto& [other, hash] = entry.first->second;
             if (hash == own.hash) return;
-            fail("replicas differ: " + other + " and " + machine.name() + " have applied " +
-                 std::to_string(own.index) + " entries of \"" + name +
-                 "\". Does apply depend on more than the state and the command?");
+            std::string text = "replicas differ: " + other + " and " + machine.name();
+            text += " have applied " + std::to_string(own.index) + " entries of " + name;
+            fail(text + ". Does apply depend on more than the state and the command?");
         });
     }
     return is_level;

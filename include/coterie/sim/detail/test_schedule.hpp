@@ -14,7 +14,6 @@
 #include <string>
 #include <vector>
 
-#include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/fault.hpp>
