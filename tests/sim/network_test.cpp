@@ -375,14 +375,17 @@ TEST_CASE("corruption: one bit of bytes; of coded messages what the decoder lets
     sim::world world(test::seed());
     sim::network<std::string> texts(world, "texts");
     sim::network<even> coded(world, "coded");
-    sim::network<double> numbers(world, "numbers");
+    struct without_codec {
+        double value;
+    };
+    sim::network<without_codec> numbers(world, "numbers");
     std::vector<std::string> got;
     std::vector<std::uint64_t> values;
     int others = 0;
     const auto b = world.add("b", [&](node& self) {
         texts.on_message(self, [&](node_id, const std::string& s) { got.push_back(s); });
         coded.on_message(self, [&](node_id, const even& e) { values.push_back(e.value); });
-        numbers.on_message(self, [&](node_id, double) { ++others; });
+        numbers.on_message(self, [&](node_id, without_codec) { ++others; });
     });
     const auto a = world.add("a", [](node&) {});
     world.links().set_profile({.corruption = 1});
@@ -390,7 +393,7 @@ TEST_CASE("corruption: one bit of bytes; of coded messages what the decoder lets
     for (int i = 0; i < sent; ++i) {
         texts.send(world.at(a), b, std::string(4, '\0'));
         coded.send(world.at(a), b, {0});
-        numbers.send(world.at(a), b, 1.5);
+        numbers.send(world.at(a), b, {1.5});
     }
     world.run_for(1s);
     CHECK(others == 0);
