@@ -36103,14 +36103,14 @@ private:
 
 #ifdef _WIN32
 struct crash_watch {
-    explicit crash_watch(std::uint64_t  ) {}
+    crash_watch(std::uint64_t  , const char*  ) {}
 };
 #else
 
 class COTERIE_DETAIL_PROCESS_WIDE crash_watch {
 public:
-    explicit crash_watch(std::uint64_t seed)
-        : text_("seed " + std::to_string(seed) + " crashes\n" + replay_advice(seed)) {
+    crash_watch(std::uint64_t seed, const char* remark)
+        : text_("seed " + std::to_string(seed) + " crashes" + remark + '\n' + replay_advice(seed)) {
         current_ = this;
 
         stack_t own{};
@@ -42993,7 +42993,7 @@ struct host_traits {
     bool has_real_time = false;
 };
 
-struct replica_hash {
+struct replica_state_hash {
     std::uint64_t cluster = 0;
     std::uint64_t index = 0;
     bool is_on_disk = false;
@@ -43084,7 +43084,7 @@ private:
 
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
     [[nodiscard]] virtual bool is_flushed() const = 0;
-    [[nodiscard]] virtual std::optional<replica_hash> hash_replica() = 0;
+    [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
 
     using turn = std::pair<steady_time, std::size_t>;
 
@@ -43166,8 +43166,8 @@ private:
         if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
         return true;
     }
-    [[nodiscard]] std::optional<replica_hash> hash_replica() override {
-        if constexpr (requires { std::optional<replica_hash>(protocol_.hash_replica()); })
+    [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
+        if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })
             return protocol_.hash_replica();
         return std::nullopt;
     }
@@ -45353,6 +45353,7 @@ public:
     }
 
     void add_clients(callback<task<>(node&, int)> operation) {
+        expect(!has_played_, "invalid test: call add_clients before play");
         client_operation_ = std::move(operation);
     }
 
@@ -45510,7 +45511,7 @@ inline void trial::play() {
 
 inline void trial::run_for(std::chrono::nanoseconds d) {
     if (std::exchange(is_running_, true))
-        return fail("invalid test: within an event, use world.after to wait");
+        return fail("invalid test: an exception ends the run, and within an event use world.after");
     const auto after_event = [this] {
         for (auto& [failure, holds] : invariants_) expect(holds(), failure);
 #ifdef __cpp_exceptions
@@ -45578,17 +45579,18 @@ inline bool trial::compare_replicas() {
         if (machine.program_ == nullptr ||
             !coterie::detail::is_tag_of<host>(machine.program_->type()))
             continue;
-        program<host>(id).hash_replicas([&](const std::string& name, const replica_hash& own) {
-            is_level &=
-                indexes.try_emplace({name, own.cluster}, own.index).first->second == own.index;
-            const auto entry = replicas_.try_emplace({name, own.cluster, own.index, own.is_on_disk},
-                                                     machine.name(), own.hash);
-            const auto& [other, hash] = entry.first->second;
-            if (hash == own.hash) return;
-            std::string text = "replicas differ: " + other + " and " + machine.name();
-            text += " have applied " + std::to_string(own.index) + " entries of " + name;
-            fail(text + ". Does apply depend on more than the state and the command?");
-        });
+        program<host>(id).hash_replicas(
+            [&](const std::string& name, const replica_state_hash& own) {
+                is_level &=
+                    indexes.try_emplace({name, own.cluster}, own.index).first->second == own.index;
+                const auto entry = replicas_.try_emplace(
+                    {name, own.cluster, own.index, own.is_on_disk}, machine.name(), own.hash);
+                const auto& [other, hash] = entry.first->second;
+                if (hash == own.hash) return;
+                std::string text = "replicas differ: " + other + " and " + machine.name();
+                text += " have applied " + std::to_string(own.index) + " entries of " + name;
+                fail(text + ". Does apply depend on more than the state and the command?");
+            });
     }
     return is_level;
 }
@@ -45686,7 +45688,9 @@ inline scenario_result test_scenario::run(const scenario_setup& setup,
     if (setup.nodes == 0 || (setup.operations == 0 && options_.operations > 0))
         return {.passed = false, .failure = "invalid setup: it lacks nodes or operations"};
     const detail::hang_watch hang(setup.seed, options_.timeout);
-    const detail::crash_watch crash(setup.seed);
+    const bool is_shrunk = setup.operations < options_.operations;
+    const detail::crash_watch crash(
+        setup.seed, is_shrunk ? " with fewer operations; shrink_runs = 0 shows its failure" : "");
     const std::string context =
         detail::replay_advice(setup.seed) +
         "for one short report, write run.expect(condition, \"what fails\") instead";
@@ -45708,6 +45712,7 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
     });
     if (!thrown.passed) current.fail(thrown.failure);
     current.expect(current.has_played_, "invalid test: the body must call play");
+    current.expect(!current.is_running_, "invalid test: an exception ends the run, so let it pass");
     if (current.has_completed_ || !current.has_recorded_) *is_vacuous_ = false;
 
     scenario_result result = current.result_;
@@ -53066,17 +53071,17 @@ public:
         else
             (void)r.raft_.forward(entries, now, out);
     }
-    static std::optional<replica_hash> at_once(R& r) {
+    static std::optional<replica_state_hash> at_once(R& r) {
+        if (r.stopped_by_ || r.raft_.cluster_id() == 0) return std::nullopt;
 
-        if (r.stopped_by_ || r.raft_.cluster_id() == 0 || !r.tasks_.all.empty())
-            return std::nullopt;
+        if (r.is_on_disk() && !r.tasks_.all.empty()) return std::nullopt;
         replica_digest task(r, r.raft_.applied());
         if constexpr (R::is_stored) {
             while (!task.digest_ && r.machine_.store()->failure().empty())
                 task.digest_ = r.disk_.digest_step(r, ~std::size_t{0});
         }
         if (!task.digest_) return std::nullopt;
-        return replica_hash{r.raft_.cluster_id(), task.index_, r.is_on_disk(), *task.digest_};
+        return replica_state_hash{r.raft_.cluster_id(), task.index_, r.is_on_disk(), *task.digest_};
     }
 
 private:
@@ -53798,7 +53803,7 @@ public:
 
     expected<verification, verify_errc> take_verification(std::uint64_t number);
 
-    [[nodiscard]] std::optional<replica_hash> hash_replica() {
+    [[nodiscard]] std::optional<replica_state_hash> hash_replica() {
         return detail::replica_digest<basic_replicated>::at_once(*this);
     }
 

@@ -21,6 +21,7 @@
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/shrink.hpp>
+#include <coterie/sim/test.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/trace.hpp>
 
@@ -242,6 +243,37 @@ TEST_CASE("options of a sweep") {
         const auto found = sim::explore(failing_seed(), {.first = 1, .count = 4}, o);
         CHECK(found.failure.value_or(sim::found_failure()).setup.seed == 2);
     });
+}
+
+TEST_CASE("options of a test") {
+    const auto run = [](const sim::test_options& o) {
+        CHECK(sim::test(o, [&](sim::trial& trial) {
+            trial.add_nodes([](sim::node&) {});
+            if (o.clients > 0) trial.add_clients([](sim::node&, int) -> sim::task<> { co_return; });
+            trial.play([](trace::node_id, int) {});
+        }));
+    };
+    test::option_rows<sim::test_options> good;
+    good.base.seeds.count = 4;
+    SET_ALONE(good, nodes) = 1;
+    SET_ALONE(good, clients) = 2;
+    SET_ALONE(good, operations) = 0;
+    SET_ALONE(good, seeds.first) = 0;
+    SET_ALONE(good, faults.duration) = milliseconds(1);
+    SET_ALONE(good, faults.calm) = seconds(0);
+    SET_ALONE(good, faults.lasting) = test::no_time_limit;
+    SET_ALONE(good, minority_down) = true;
+    SET_ALONE(good, shrink_runs) = 0;
+    SET_ALONE(good, threads) = 0;
+    SET_ALONE(good, timeout) = test::no_time_limit;
+    SET_ALONE(good, diagram_directory) = "";
+    SET_ALONE(good, report) = nullptr;
+    test::check_good(good, run);
+
+    test::option_rows<sim::test_options> bad;
+    SET_ALONE(bad, nodes) = 0;
+    SET_ALONE(bad, timeout) = seconds(0);
+    test::check_aborts(bad, run);
 }
 
 TEST_CASE("a clock correction with no limit leaves a wrong clock wrong") {

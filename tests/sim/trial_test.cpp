@@ -179,7 +179,6 @@ TEST_CASE("a test that would check nothing does not pass") {
         run.expect(check::verdict{check::answer::unknown, "too long", {}}, "stale");
     };
     CHECK_THAT(report(undecided), Catch::Contains("given up: too long"));
-    CHECK(sim::test_options{.nodes = 0}.find_bad() != nullptr);
     CHECK(sim::test_options{.seeds = {.count = 0}}.find_bad() != nullptr);
 }
 

@@ -43,6 +43,7 @@ TEST_CASE("options of a trace") {
     SET_ALONE(good, keep) = 0;
     SET_ALONE(good, keep) = 1;
     SET_ALONE(good, keep) = test::no_size_limit;
+    SET_ALONE(good, hashes_messages) = true;
     SET_ALONE(good, max_text) = 0;
     SET_ALONE(good, max_text) = test::no_size_limit;
     test::check_good(
@@ -58,6 +59,7 @@ TEST_CASE("options of a diagram") {
     SET_ALONE(good, max_events) = 0;
     SET_ALONE(good, max_events) = 1;
     SET_ALONE(good, max_events) = test::no_size_limit;
+    SET_ALONE(good, is_excerpt) = true;
     SET_ALONE(good, max_width) = 0;
     SET_ALONE(good, max_width) = std::numeric_limits<double>::infinity();
     SET_ALONE(good, max_width) = std::numeric_limits<double>::quiet_NaN();

@@ -286,8 +286,8 @@ public:
     /// unknown_request.
     expected<verification, verify_errc> take_verification(std::uint64_t number);
     /// Hashes the whole state at once, as sim::test does. A service calls `verify_replicas`, which works in steps.
-    /// Returns: nothing if the node has stopped, is in no cluster yet, or has a backup or a comparison in flight.
-    [[nodiscard]] std::optional<replica_hash> hash_replica() {
+    /// Returns: nothing if the node has stopped or is in no cluster yet, or if a backup or a comparison uses its store.
+    [[nodiscard]] std::optional<replica_state_hash> hash_replica() {
         return detail::replica_digest<basic_replicated>::at_once(*this);
     }
 

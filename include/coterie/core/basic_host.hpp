@@ -151,7 +151,7 @@ protected:
     [[nodiscard]] bool is_durable() const noexcept;
     /// Returns false while a protocol asks a stopping host to wait, by its `bool may_stop_host() const`.
     [[nodiscard]] bool is_flushed() const;
-    /// Calls `use(name, replica_hash)` for each protocol that has a `hash_replica()`.
+    /// Calls `use(name, replica_state_hash)` for each protocol that has a `hash_replica()`.
     template <class Use>
     void hash_replicas(Use use) {
         for (detail::any_hosted* p : protocols_)

@@ -41,7 +41,7 @@ struct host_traits {
 };
 
 /// A hash of the state of a replica. Replicas whose other members are equal must have equal hashes.
-struct replica_hash {
+struct replica_state_hash {
     std::uint64_t cluster = 0;
     std::uint64_t index = 0;  ///< the last entry that was applied
     bool is_on_disk = false;  ///< Rows on disk and a state in memory are hashed differently.

@@ -97,7 +97,7 @@ private:
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
     [[nodiscard]] virtual bool is_flushed() const = 0;
-    [[nodiscard]] virtual std::optional<replica_hash> hash_replica() = 0;
+    [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
 
     /// The next deadline, and the place among the protocols of the host.
     using turn = std::pair<steady_time, std::size_t>;
@@ -198,8 +198,8 @@ private:
         if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
         return true;
     }
-    [[nodiscard]] std::optional<replica_hash> hash_replica() override {
-        if constexpr (requires { std::optional<replica_hash>(protocol_.hash_replica()); })
+    [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
+        if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })
             return protocol_.hash_replica();
         return std::nullopt;
     }

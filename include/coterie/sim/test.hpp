@@ -118,7 +118,9 @@ inline scenario_result test_scenario::run(const scenario_setup& setup,
     if (setup.nodes == 0 || (setup.operations == 0 && options_.operations > 0))
         return {.passed = false, .failure = "invalid setup: it lacks nodes or operations"};
     const detail::hang_watch hang(setup.seed, options_.timeout);
-    const detail::crash_watch crash(setup.seed);
+    const bool is_shrunk = setup.operations < options_.operations;
+    const detail::crash_watch crash(
+        setup.seed, is_shrunk ? " with fewer operations; shrink_runs = 0 shows its failure" : "");
     const std::string context =
         detail::replay_advice(setup.seed) +
         "for one short report, write run.expect(condition, \"what fails\") instead";
@@ -140,6 +142,7 @@ inline scenario_result test_scenario::run_body(const scenario_setup& setup,
     });
     if (!thrown.passed) current.fail(thrown.failure);
     current.expect(current.has_played_, "invalid test: the body must call play");
+    current.expect(!current.is_running_, "invalid test: an exception ends the run, so let it pass");
     if (current.has_completed_ || !current.has_recorded_) *is_vacuous_ = false;
 
     scenario_result result = current.result_;

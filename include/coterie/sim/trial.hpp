@@ -82,6 +82,7 @@ public:
     }
     /// Has the clients share the operations, once `play` begins. Each awaits one `operation(self, number)` at a time.
     void add_clients(callback<task<>(node&, int)> operation) {
+        expect(!has_played_, "invalid test: call add_clients before play");
         client_operation_ = std::move(operation);
     }
 
@@ -254,7 +255,7 @@ inline void trial::play() {
 
 inline void trial::run_for(std::chrono::nanoseconds d) {
     if (std::exchange(is_running_, true))
-        return fail("invalid test: within an event, use world.after to wait");
+        return fail("invalid test: an exception ends the run, and within an event use world.after");
     const auto after_event = [this] {
         for (auto& [failure, holds] : invariants_) expect(holds(), failure);
 #ifdef __cpp_exceptions
@@ -324,17 +325,18 @@ inline bool trial::compare_replicas() {
         if (machine.program_ == nullptr ||
             !coterie::detail::is_tag_of<host>(machine.program_->type()))
             continue;
-        program<host>(id).hash_replicas([&](const std::string& name, const replica_hash& own) {
-            is_level &=
-                indexes.try_emplace({name, own.cluster}, own.index).first->second == own.index;
-            const auto entry = replicas_.try_emplace({name, own.cluster, own.index, own.is_on_disk},
-                                                     machine.name(), own.hash);
-            const auto& [other, hash] = entry.first->second;
-            if (hash == own.hash) return;
-            std::string text = "replicas differ: " + other + " and " + machine.name();
-            text += " have applied " + std::to_string(own.index) + " entries of " + name;
-            fail(text + ". Does apply depend on more than the state and the command?");
-        });
+        program<host>(id).hash_replicas(
+            [&](const std::string& name, const replica_state_hash& own) {
+                is_level &=
+                    indexes.try_emplace({name, own.cluster}, own.index).first->second == own.index;
+                const auto entry = replicas_.try_emplace(
+                    {name, own.cluster, own.index, own.is_on_disk}, machine.name(), own.hash);
+                const auto& [other, hash] = entry.first->second;
+                if (hash == own.hash) return;
+                std::string text = "replicas differ: " + other + " and " + machine.name();
+                text += " have applied " + std::to_string(own.index) + " entries of " + name;
+                fail(text + ". Does apply depend on more than the state and the command?");
+            });
     }
     return is_level;
 }

@@ -78,17 +78,17 @@ public:
         else
             (void)r.raft_.forward(entries, now, out);
     }
-    static std::optional<replica_hash> at_once(R& r) {
+    static std::optional<replica_state_hash> at_once(R& r) {
+        if (r.stopped_by_ || r.raft_.cluster_id() == 0) return std::nullopt;
         // A store holds one digest in progress, which a task may be using.
-        if (r.stopped_by_ || r.raft_.cluster_id() == 0 || !r.tasks_.all.empty())
-            return std::nullopt;
+        if (r.is_on_disk() && !r.tasks_.all.empty()) return std::nullopt;
         replica_digest task(r, r.raft_.applied());
         if constexpr (R::is_stored) {
             while (!task.digest_ && r.machine_.store()->failure().empty())
                 task.digest_ = r.disk_.digest_step(r, ~std::size_t{0});
         }
         if (!task.digest_) return std::nullopt;
-        return replica_hash{r.raft_.cluster_id(), task.index_, r.is_on_disk(), *task.digest_};
+        return replica_state_hash{r.raft_.cluster_id(), task.index_, r.is_on_disk(), *task.digest_};
     }
 
 private:

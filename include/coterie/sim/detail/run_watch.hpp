@@ -75,14 +75,14 @@ private:
 
 #ifdef _WIN32
 struct crash_watch {
-    explicit crash_watch(std::uint64_t /*seed*/) {}
+    crash_watch(std::uint64_t /*seed*/, const char* /*remark*/) {}
 };
 #else
 /// While it lives, a fatal signal of this thread prints the seed. The handler of the test framework runs afterwards.
 class COTERIE_DETAIL_PROCESS_WIDE crash_watch {
 public:
-    explicit crash_watch(std::uint64_t seed)
-        : text_("seed " + std::to_string(seed) + " crashes\n" + replay_advice(seed)) {
+    crash_watch(std::uint64_t seed, const char* remark)
+        : text_("seed " + std::to_string(seed) + " crashes" + remark + '\n' + replay_advice(seed)) {
         current_ = this;
         // After a stack overflow, the handler needs a stack of its own.
         stack_t own{};  // NOLINT(misc-include-cleaner): <signal.h> has it

@@ -40,7 +40,7 @@ inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t 
         times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
     }
     std::sort(times.begin(), times.end());
-    // No two real requests read the same time.
+    // Real requests hardly ever begin in the same nanosecond, so such ties would only hide other bugs.
     for (std::size_t i = 1; i < times.size(); ++i)
         times[i] = std::max(times[i], times[i - 1] + std::chrono::microseconds(1));
     return times;
