@@ -45758,7 +45758,7 @@ inline std::string explain_failure(const test_scenario& s, found_failure& found,
     trace::trace recorder;
     (void)s.run(shrunk.setup, &recorder);
 
-    const std::string identity = text + std::to_string(recorder.hash());
+    const std::string identity = text + std::to_string(shrunk.result.hash);
     const std::string name = "/failure-" + short_hash(std::as_bytes(std::span(identity))) + ".svg";
     return text + draw_failure(recorder, shrunk.result, options.diagram_directory + name);
 }
