@@ -35673,7 +35673,8 @@ public:
             void await_suspend(std::coroutine_handle<> next) noexcept {
                 COTERIE_ASSERT(!handle.promise().awaiting);
                 after.next = next;
-                handle.promise().awaiting = {after, after.in_task};
+
+                std::construct_at(&handle.promise().awaiting, after, after.in_task);
             }
             Result await_resume() const { return handle.promise().take(); }
         };
@@ -45812,6 +45813,11 @@ test_result test(const test_options& options, Body body) {
 // <coterie/adapt/sim_retry.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
 template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           detail::classifier Classify, detail::call_options Options = retry_options<>>
 detail::attempt_result<Operation> with_retry(sim::node& self, retry::retry_policy<Backoff> policy,
@@ -45849,6 +45855,10 @@ detail::attempt_result<Operation> with_retry(sim::node& self, retry::retry_polic
         co_return traits::refused(*call.refused_by());
     }
 }
+
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
 
 template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           detail::call_options Options = retry_options<>>

@@ -21,6 +21,12 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
+// g++ warns that the frame of this coroutine holds the user's lambda, which has no linkage.
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
 /// Retries a coroutine that returns a sim::task. The arguments and the result are those of the blocking form.
 ///
 /// The task may also give a `bool`. Then false is a timeout, which is retried only if the policy says `is_idempotent`.
@@ -61,6 +67,10 @@ detail::attempt_result<Operation> with_retry(sim::node& self, retry::retry_polic
         co_return traits::refused(*call.refused_by());
     }
 }
+
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
 
 /// Does the same with the error classes of retry::result_traits.
 template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,

@@ -20,6 +20,7 @@
 
 #include <coroutine>
 #include <exception>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -72,7 +73,8 @@ public:
             void await_suspend(std::coroutine_handle<> next) noexcept {
                 COTERIE_ASSERT(!handle.promise().awaiting);
                 after.next = next;
-                handle.promise().awaiting = {after, after.in_task};
+                // The old value is empty. If a temporary were assigned, g++ 12 would warn of a dangling pointer to it.
+                std::construct_at(&handle.promise().awaiting, after, after.in_task);
             }
             Result await_resume() const { return handle.promise().take(); }
         };
