@@ -217,10 +217,12 @@ TEST_CASE("An expired token is replaced for requests, renewals and watches") {
     if (!test::has_programs({"etcd", "etcdctl", "openssl"})) return;
     const test::temporary_folder folder;
     const std::string key = test::self_signed(folder.path() / "jwt").key;
+    // etcd rounds the expiry of a JWT down to a whole second (server/auth/jwt.go). With a TTL of one second, a new
+    // token could expire before its first use.
     const std::string token =
-        GENERATE(false, true) ? "jwt,sign-method=HS256,ttl=1s,priv-key=" + key : "simple";
+        GENERATE(false, true) ? "jwt,sign-method=HS256,ttl=3s,priv-key=" + key : "simple";
     test::etcd_servers etcd(1, {},
-                            {"--bcrypt-cost", "4", "--auth-token-ttl", "1", "--auth-token", token});
+                            {"--bcrypt-cost", "4", "--auth-token-ttl", "3", "--auth-token", token});
     etcd.add_user("app", {"app/"});
     const test::etcd_proxy proxy(etcd.addresses()[0], token == "simple" ? "3.4" : "3.6");
     test::etcd_asker writer(proxy.address(), as_user());
@@ -230,11 +232,13 @@ TEST_CASE("An expired token is replaced for requests, renewals and watches") {
     REQUIRE(holder.grant(7).error == store_errc::none);
     const std::uint64_t before = watcher.list({"app/a"}).revision;
     std::this_thread::sleep_for(
-        std::chrono::milliseconds(2500));  // etcd looks for old tokens once a second
+        std::chrono::milliseconds(4500));  // etcd looks for old tokens once a second
     const std::uint64_t after = writer.put("app/a", "2").revision;
     CHECK(after == before + 1);
     CHECK(holder.ask({.what = request::renew, .lease = 7, .keys = {"app/"}}).revision == after);
-    CHECK(watcher.poll({"app/a"}, before).revision == after);
+    const reply watched = watcher.poll({"app/a"}, before);
+    CAPTURE(token, watched.reason);
+    CHECK(watched.revision == after);
     for (test::etcd_asker* link : {&writer, &holder, &watcher}) CHECK(link->status().logins >= 2);
 }
 
