@@ -45321,6 +45321,7 @@ class trial {
 
     std::optional<host_network> hosts_;
     callback<task<>(node&, int)> client_operation_;
+    int unfinished_ = 0;
 
 public:
 
@@ -45450,8 +45451,9 @@ private:
 
     callback<void(trace::node_id, int)> node_operation_;
     int begun_by_nodes_ = 0;
-    int begun_by_clients_ = 0;
-    int unfinished_ = 0;
+    int taken_by_clients_ = 0;
+
+    std::map<trace::node_id, int> waiting_;
 
     std::map<std::tuple<std::string, std::uint64_t, std::uint64_t, bool>,
              std::pair<std::string, std::uint64_t>>
@@ -45543,12 +45545,15 @@ inline void trial::start_operation() {
 }
 
 inline task<> trial::run_client(node& self) {
-    while (begun_by_clients_ < operations()) {
-        const int number = begun_by_clients_++;
+    while (waiting_.contains(self.id()) || taken_by_clients_ < operations()) {
+        if (!waiting_.contains(self.id())) waiting_[self.id()] = taken_by_clients_++;
+        const int number = waiting_[self.id()];
         const steady_time due = played_at_ + times_[static_cast<std::size_t>(number)];
         co_await self.sleep(due - world.now());
+        waiting_.erase(self.id());
+
+        const coterie::detail::scope_exit count_as_ended([this] { --unfinished_; });
         co_await client_operation_(self, number);
-        --unfinished_;
     }
 }
 

@@ -140,6 +140,26 @@ TEST_CASE("a client that is stuck fails the test") {
     CHECK_THAT(result.report, Catch::StartsWith("seed 1 fails: no progress"));
 }
 
+TEST_CASE("a crash of a client ends only the operation that is in flight") {
+    const bool is_in_flight = GENERATE(false, true);
+    const auto result = sim::test(few_seeds(1, 1), [&](sim::trial& run) {
+        int begun = 0;
+        int completed = 0;
+        run.add_nodes<tally>();
+        run.add_clients([&](sim::node& self, int number) -> sim::task<> {
+            run.expect(number == begun++, "left out or repeated");
+            if (number == 0)
+                run.world.after(milliseconds(1), [&run, id = self.id()] { run.world.crash(id); });
+            if (is_in_flight) co_await self.sleep(milliseconds(10));
+            ++completed;
+        });
+        run.play();
+        run.expect(completed == run.operations() - (is_in_flight ? 1 : 0), "miscounted");
+    });
+    CAPTURE(is_in_flight, result.report);
+    CHECK(result);
+}
+
 TEST_CASE("an invariant that one event breaks ends the body there") {
     bool has_gone_on = false;
     const auto result = sim::test(few_seeds(), [&](sim::trial& run) {

@@ -24,6 +24,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>  // IWYU pragma: keep
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/host.hpp>
@@ -44,9 +45,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 ///
 /// The programs of the nodes outlive the body, so their destructors must not use its local variables.
 class trial {
-    // The programs in `world` refer to these two, which must therefore be destroyed after it.
+    // The programs in `world` refer to these three, which must therefore be destroyed after it.
     std::optional<host_network> hosts_;
     callback<task<>(node&, int)> client_operation_;
+    int unfinished_ = 0;
 
 public:
     /// The simulation of this run.
@@ -188,8 +190,9 @@ private:
 
     callback<void(trace::node_id, int)> node_operation_;
     int begun_by_nodes_ = 0;
-    int begun_by_clients_ = 0;
-    int unfinished_ = 0;
+    int taken_by_clients_ = 0;
+    /// The operation that each client has taken and not yet begun. It outlives a crash of the client.
+    std::map<trace::node_id, int> waiting_;
 
     /// The first node and its hash, by protocol, cluster, index and form.
     std::map<std::tuple<std::string, std::uint64_t, std::uint64_t, bool>,
@@ -286,12 +289,15 @@ inline void trial::start_operation() {
 }
 
 inline task<> trial::run_client(node& self) {
-    while (begun_by_clients_ < operations()) {
-        const int number = begun_by_clients_++;
+    while (waiting_.contains(self.id()) || taken_by_clients_ < operations()) {
+        if (!waiting_.contains(self.id())) waiting_[self.id()] = taken_by_clients_++;
+        const int number = waiting_[self.id()];
         const steady_time due = played_at_ + times_[static_cast<std::size_t>(number)];
         co_await self.sleep(due - world.now());
+        waiting_.erase(self.id());
+        // A crash of the client also ends its operation, with an unknown outcome.
+        const coterie::detail::scope_exit count_as_ended([this] { --unfinished_; });
         co_await client_operation_(self, number);
-        --unfinished_;
     }
 }
 
