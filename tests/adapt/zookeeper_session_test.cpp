@@ -5,6 +5,7 @@
 #include <poll.h>  // IWYU pragma: keep
 #include <sys/socket.h>
 #include <unistd.h>
+#include <zookeeper/zookeeper.h>
 
 #include <array>
 #include <chrono>
@@ -30,6 +31,7 @@
 #include <coterie/coordination/client_options.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
@@ -244,6 +246,11 @@ TEST_CASE("A ZooKeeper that requires a login denies a client without one", "[con
 
 TEST_CASE("A session that leaves silent servers tries each one once in a round") {
     const std::size_t count = GENERATE(2U, 3U, 4U);
+    // The thread of libzookeeper 3.8.0 logs each new connection through the buffer that current_server reads. A link
+    // leaves a server only after a silence, but this test leaves it at once, and would race with that log line.
+    zoo_set_debug_level(ZOO_LOG_LEVEL_WARN);
+    const coterie::detail::scope_exit restore_level(
+        [] { zoo_set_debug_level(ZOO_LOG_LEVEL_INFO); });
     std::vector<adapt::detail::descriptor> sockets;
     std::vector<pollfd> servers;  // NOLINT(misc-include-cleaner): poll.h has it
     std::string hosts;
