@@ -31,6 +31,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>
 #include <asio/read.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
 
 #include <coterie/adapt/asio_host.hpp>
@@ -433,6 +434,25 @@ TEST_CASE("A program that the process starts inherits no socket") {
     REQUIRE(test::run_until(io, [&] { return !a.texts().empty(); }));
     // The listing has its own descriptor under the first free number.
     CHECK(std::ranges::count(inherited(), '\n') == std::ranges::count(before, '\n'));
+}
+
+TEST_CASE("A server that is closed while its timer is due leaves no work in the io_context") {
+    asio::io_context io(1);
+    const auto node = adapt::asio_host::open(io, {.name = "s", .listen = "127.0.0.1:0"}).value();
+    const adapt::store_server_options options{.listen = "127.0.0.1:0", .times = {.silence = 40ms}};
+    const auto front = adapt::store_server::open(node->executor(), options).value();
+
+    // Both timers expire before the loop runs, as in a process that was paused. This one is the earlier.
+    asio::steady_timer closer(node->executor(), 0ms);
+    closer.async_wait([&](asio::error_code) {
+        front->close();
+        node->stop(1s);
+    });
+    front->serve(*node->add("coordination", coordination::server()).value());
+    std::this_thread::sleep_for(2 * options.times.check_interval());
+
+    io.run_for(60s);
+    CHECK(io.stopped());
 }
 
 TEST_CASE("A link ends though its server is silent") {

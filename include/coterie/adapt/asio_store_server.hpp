@@ -273,7 +273,8 @@ inline void store_server::check_streams() {
         }
     next_check_.expires_after(interval);
     next_check_.async_wait([this, life = life_](detail::asio_error_code stopped) {
-        if (*life != nullptr && !stopped) check_streams();
+        // `close` cannot cancel a timer that has expired already, so its handler gets no error.
+        if (*life != nullptr && !stopped && acceptor_.is_open()) check_streams();
     });
 }
 
