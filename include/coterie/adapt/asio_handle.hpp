@@ -67,6 +67,13 @@ public:
                           std::forward<Token>(token));
     }
 
+    /// Calls `host::wait_until_ready`, which is about all protocols of the node.
+    template <class Token>
+    auto wait_until_ready(saturated_nanoseconds timeout, Token&& token) const {
+        return start_call(detail::ready_call(target_, timeout), no_limit,
+                          std::forward<Token>(token));
+    }
+
 private:
     template <packet_seal Seal>
     friend class basic_asio_host;

@@ -22,7 +22,6 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -69,7 +68,6 @@
 #include <coterie/adapt/posix_files.hpp>  // IWYU pragma: keep
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
-#include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/host_observer.hpp>
@@ -92,7 +90,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// Thread safety: calls belong to its strand. While no thread runs the io_context, any thread may call. A call from
 /// another thread breaks a precondition; use a `handle` there. Destroy the host on its strand or at such a time, but not
 /// within one of its own handlers. The destructor waits for a write that is under way. It completes the calls that have a
-/// timeout, and calls no other callback.
+/// timeout, and calls no other callback. After `stop`, io_context::run has nothing left to do for this host.
 template <packet_seal Seal>
 class basic_asio_host final : public host {
 public:
@@ -117,31 +115,12 @@ public:
     template <hostable_protocol P>
     [[nodiscard]] asio_handle<P> handle(hosted<P>& target);
 
-    /// Stops the node: it takes no more messages and calls, waits until all records are durable and all messages are
-    /// sent, and closes. Calls that are still in flight then fail.
-    ///
-    /// Then it calls `done(true)`, or `done(false)` if `limit` has passed before. Afterwards io_context::run has
-    /// nothing left to do for this host. You may call it again with another limit: then each `done` is called.
-    void stop(std::chrono::nanoseconds limit, callback<void(bool)> done = {});
-    /// Does the same for a limit such as `seconds::max()`, which would overflow as nanoseconds.
-    template <std::integral Rep, class Period>
-        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
-    void stop(std::chrono::duration<Rep, Period> limit, callback<void(bool)> done = {}) {
-        stop(std::chrono::nanoseconds(saturated_nanoseconds(limit)), std::move(done));
-    }
-    /// Sets a handler that is called with `failure()` when the host closes itself.
-    void on_failure(callback<void(const std::string&)> handler) {
-        failure_handler_.set(std::move(handler));
-    }
-
     /// Returns counters of packets and connections.
     [[nodiscard]] network_status network() const;
 
 private:
     using peer_type = detail::peer<Seal>;
     using drop = coterie::detail::host_drop;
-
-    static constexpr const char* stopped_text = "the host was stopped";
 
     /// What the sockets tell the host.
     struct network_of_host final : detail::network<Seal> {
@@ -150,7 +129,7 @@ private:
                                     h.random()),
               self(h) {}
         bool deliver(peer_type& from, channel via, std::span<const std::byte> message) override {
-            return self.is_stopping_ || self.addresses_.receive(from, message) ||
+            return self.is_closed_ || self.addresses_.receive(from, message) ||
                    self.receive(from.name, via, message, self.traits().limits);
         }
         void meet(peer_type& who, std::uint64_t boot) override {
@@ -192,8 +171,15 @@ private:
     expected<any_record_log*, host_error> open_log(const std::string& protocol_name) override;
     void write_group(group_commit& group,
                      callback<void(const expected<void, record_log_error>&)> done) override;
-    void on_storage_failure(const record_log_error& /*error*/) override { close_on_failure(); }
-    void on_protocol_failure() override { close_on_failure(); }
+    void on_storage_failure(const record_log_error& /*error*/) override { close_transport(); }
+    void on_protocol_failure() override { close_transport(); }
+    [[nodiscard]] bool is_transport_drained(steady_time since) const override {
+        return addresses_.is_idle() && streams_.is_drained(since);
+    }
+    void close_transport() override {
+        close();
+        close_mailboxes(failure().empty() ? stopped_text : failure());
+    }
     // An exception must not pass through the handlers of the sockets, which would then never read again.
     void rethrow_later(callback<void()> rethrow) override {
         asio::post(network_.on(), std::move(rethrow));
@@ -221,9 +207,6 @@ private:
     void receive_from_self();
     void wake_by(steady_time when);
     void upkeep();
-    void continue_stop();
-    void tell_stopped(bool in_time);
-    void close_on_failure();
     void close_mailboxes(const std::string& reason);
     void close();
 
@@ -245,12 +228,7 @@ private:
     std::optional<asio::executor_work_guard<detail::strand>> writing_;  // keeps `run` waiting
     unsigned writes_ = 0;                                               // under way
 
-    bool is_stopping_ = false;
     bool is_closed_ = false;
-    steady_time stop_by_;
-    steady_time stop_since_;
-    std::vector<callback<void(bool)>> stopped_;  // who asked for it
-    callback_slot<const std::string&> failure_handler_;
 
     std::map<std::string, std::shared_ptr<detail::call_mailbox>> mailboxes_;  // by protocol
     mutable detail::thread_check threads_;
@@ -426,7 +404,7 @@ template <packet_seal Seal>
 void basic_asio_host<Seal>::receive_from_self() {
     std::swap(to_self_, from_self_);
     while (!from_self_.empty()) {
-        if (is_stopping_ || receive(name(), channel::stream, from_self_.front(), traits().limits)) {
+        if (is_closed_ || receive(name(), channel::stream, from_self_.front(), traits().limits)) {
             from_self_.pop();
             continue;
         }
@@ -501,49 +479,6 @@ void basic_asio_host<Seal>::write_group(
 // --- details: the end ------------------------------------------------------------------------------
 
 template <packet_seal Seal>
-void basic_asio_host<Seal>::stop(std::chrono::nanoseconds limit, callback<void(bool)> done) {
-    assert_own_thread();
-    if (is_closed_ || is_stopped()) {
-        if (done) run_guarded([&] { done(failure().empty()); });
-        return;
-    }
-    refuse_calls(stopped_text);
-    const steady_time time = now();
-    stop_by_ = saturating_add(time, limit);
-    if (done) stopped_.push_back(std::move(done));
-    if (std::exchange(is_stopping_, true)) return;
-    stop_since_ = time;
-    continue_stop();
-}
-
-template <packet_seal Seal>
-void basic_asio_host<Seal>::continue_stop() {
-    if (is_closed_) return;
-    const bool is_done =
-        is_durable() && is_flushed() && addresses_.is_idle() && streams_.is_drained(stop_since_);
-    if (!is_done && now() < stop_by_)
-        return after(std::chrono::milliseconds(1), [this] { continue_stop(); });
-    close();
-    halt(stopped_text);
-    close_mailboxes(stopped_text);
-    tell_stopped(is_done);
-}
-
-template <packet_seal Seal>
-void basic_asio_host<Seal>::tell_stopped(bool in_time) {
-    for (callback<void(bool)>& done : std::exchange(stopped_, {}))
-        run_guarded([&] { done(in_time); });
-}
-
-template <packet_seal Seal>
-void basic_asio_host<Seal>::close_on_failure() {
-    close();
-    close_mailboxes(failure());
-    run_guarded([this] { failure_handler_(failure()); });
-    tell_stopped(false);
-}
-
-template <packet_seal Seal>
 void basic_asio_host<Seal>::close_mailboxes(const std::string& reason) {
     for (const auto& [protocol_name, mailbox] : mailboxes_) mailbox->close(reason);
 }
@@ -551,7 +486,6 @@ void basic_asio_host<Seal>::close_mailboxes(const std::string& reason) {
 template <packet_seal Seal>
 void basic_asio_host<Seal>::close() {
     if (std::exchange(is_closed_, true)) return;
-    is_stopping_ = true;
     network_.resolver().close();
     datagrams_.close();
     streams_.close();

@@ -82,20 +82,26 @@ public:
         thread_ = std::thread([this] { run(); });
     }
 
-    /// Stops the host as basic_asio_host::stop does, and waits for the thread. Returns: whether all was durable and sent within
-    /// the limit.
-    bool stop(saturated_nanoseconds limit);
+    /// Calls host::stop, and waits for the thread. Returns: false if something is `host().left_behind()`.
+    bool stop(saturated_nanoseconds limit) {
+        return end([this, limit](auto done) { host_->stop(limit, done); });
+    }
+    /// Does the same with host::leave, for a node that goes for good.
+    bool leave(saturated_nanoseconds limit) {
+        return end([this, limit](auto done) { host_->leave(limit, done); });
+    }
 
 private:
     basic_host_thread() = default;
     void run();
+    template <class Stop>
+    bool end(Stop stop_host);
 
     asio::io_context io_;
     // The thread outlasts a host that has failed, so that `stop` always finds it.
     asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
     std::unique_ptr<basic_asio_host<Seal>> host_;
     callback<void()> exception_handler_;
-    bool has_stopped_in_time_ = false;
     std::thread thread_;
 };
 
@@ -115,19 +121,23 @@ auto basic_host_thread<Seal>::open(asio_host_options options, Seal seal)
 }
 
 template <packet_seal Seal>
-bool basic_host_thread<Seal>::stop(saturated_nanoseconds limit) {
+template <class Stop>
+bool basic_host_thread<Seal>::end(Stop stop_host) {
     COTERIE_ASSERT(!io_.get_executor().running_in_this_thread() &&
                    "the host's own thread cannot wait for itself");
     start();
-    if (!thread_.joinable()) return has_stopped_in_time_;
-    asio::post(host_->executor(), [this, limit] {
-        host_->stop(limit, [this](bool in_time) {
-            has_stopped_in_time_ = in_time;
-            work_.reset();
-        });
-    });
-    thread_.join();
-    return has_stopped_in_time_;
+    bool has_succeeded = false;
+    const auto done = [&](bool result) {
+        has_succeeded = result;
+        work_.reset();
+    };
+    if (thread_.joinable()) {
+        asio::post(host_->executor(), [&] { stop_host(done); });
+        thread_.join();
+    } else {
+        stop_host(done);  // A host that has stopped responds at once.
+    }
+    return has_succeeded;
 }
 
 template <packet_seal Seal>

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/callback_slot.hpp>
 #include <coterie/core/channel.hpp>
@@ -29,6 +30,7 @@
 #include <coterie/core/host_timer.hpp>   // IWYU pragma: export
 #include <coterie/core/host_traits.hpp>  // IWYU pragma: export
 #include <coterie/core/hosted.hpp>       // IWYU pragma: export
+#include <coterie/core/nothing.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log_error.hpp>
@@ -119,6 +121,35 @@ public:
     /// Destroys the function of a timer without calling it. Returns: false if it has fired, or was cancelled before.
     bool cancel_timer(host_timer timer);
 
+    /// Waits until this node has the cluster's data and can serve: each protocol says so, and records can be written.
+    ///
+    /// `done` is called exactly once, and never within this call. The `reason` of its error says what is missing. A
+    /// protocol takes part by `std::string why_not_ready(since, now, out)`, where `since` is the time of this call.
+    void wait_until_ready(saturated_nanoseconds timeout,
+                          callback<void(call_result<void, nothing>)> done);
+
+    /// Stops the node gracefully, for a restart. It refuses new calls, finishes those in flight, and hands over its
+    /// leadership and the updates that no peer has. Then it waits for its disk and its streams, and closes.
+    ///
+    /// Within `limit` it calls `done(true)`, or `done(false)` if something is `left_behind()`. It waits for other nodes for
+    /// at most a minute. You may call it again with another limit: then each `done` is called.
+    void stop(std::chrono::nanoseconds limit, callback<void(bool)> done = {});
+    /// Does the same for a limit such as `seconds::max()`, which would overflow as nanoseconds.
+    template <std::integral Rep, class Period>
+        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
+    void stop(std::chrono::duration<Rep, Period> limit, callback<void(bool)> done = {}) {
+        stop(std::chrono::nanoseconds(saturated_nanoseconds(limit)), std::move(done));
+    }
+    /// Stops the node for good: as `stop`, but after the handover it tells SWIM or the resolver that the node leaves. It
+    /// waits for other nodes for the whole limit. Delete the directory of the node only after `done(true)`.
+    void leave(saturated_nanoseconds limit, callback<void(bool)> done = {});
+    /// Returns what a stop still waits for, or why it has failed, as "log: calls are in flight". Empty: nothing.
+    [[nodiscard]] const std::string& left_behind() const noexcept { return stop_.left_behind; }
+    /// Sets a handler that is called with `failure()` when the host has stopped by itself, and has completed its calls.
+    void on_failure(callback<void(const std::string&)> handler) {
+        failure_handler_.set(std::move(handler));
+    }
+
     /// Returns the counters of the host.
     [[nodiscard]] host_status status() const noexcept;
     /// Returns true once the host has stopped, by a call or by a failure. Then it runs no timer and no protocol.
@@ -162,6 +193,8 @@ protected:
     /// Ends the work of the host. It completes the calls in flight, and runs no timer and no protocol any more. It
     /// still sets the alarm, to complete later calls.
     void halt(std::string reason);
+    /// Ends a stop now: halts, closes the transport, and calls each `done`.
+    void end_stop(std::string left_behind);
     /// Does what `halt` does, for a destructor: it drops the callbacks of calls that were made without a timeout.
     void halt_in_destructor();
     /// Calls users' code. If that throws, it returns, and the exception comes out of the event loop later.
@@ -180,6 +213,8 @@ protected:
     /// Returns true if the host has a log.
     [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
 
+    /// The reason in the errors of calls after a stop.
+    static constexpr const char* stopped_text = "the host was stopped";
     /// True if `transmit` gets a description of each message.
     bool wants_labels_ = false;
 
@@ -192,6 +227,22 @@ private:
     friend detail::host_access;
 
     using timer_map = std::map<host_timer, callback<void()>>;
+
+    struct stop_state {
+        stop_progress progress;
+        bool has_begun = false;
+        bool is_closing = false;  // The protocols are done, and get no more messages.
+        steady_time began;
+        steady_time deadline;
+        std::string left_by_protocols;
+        std::string left_behind;
+        std::vector<callback<void(bool)>> callbacks;
+    };
+    struct ready_wait {
+        steady_time since;
+        steady_time deadline;
+        callback<void(call_result<void, nothing>)> done;
+    };
 
     // What a derived host does:
 
@@ -220,6 +271,10 @@ private:
     virtual void expect_address_gossip() {}
     /// Reports that a protocol has thrown, and that the host has halted for this reason: the process must end.
     virtual void on_protocol_failure() {}
+    /// Returns false while a stop, which began at `since`, must wait for messages that are not sent yet.
+    [[nodiscard]] virtual bool is_transport_drained(steady_time /*since*/) const { return true; }
+    /// Reports that a stop has halted the host, which sends and receives nothing any more.
+    virtual void close_transport() {}
     /// Takes a function that throws what users' code has thrown. By default the next `on_alarm` ends with it.
     virtual void rethrow_later(callback<void()> rethrow);
     /// Breaks a precondition if this thread may not call the host now.
@@ -229,6 +284,16 @@ private:
     void keep_exception();
     void rethrow_next();
     void halt_on_failure(std::string reason);
+    void report_failure();
+    template <class Ask>
+    [[nodiscard]] std::string ask_protocols(Ask ask);
+    void complete_ready_waits();
+    void begin_stop();
+    void advance_stop();
+    void advance_stages();
+    [[nodiscard]] steady_time end_of_stage() const;
+    [[nodiscard]] std::string find_calls_in_flight() const;
+    void tell_stopped(std::string left_behind);
     void defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
     [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
@@ -272,7 +337,13 @@ private:
     std::vector<callback<void()>> thrown_;    // Each of them throws an exception of users' code.
     std::optional<std::string> stop_reason_;  // why calls are refused
     std::string failure_;
+    callback_slot<const std::string&> failure_handler_;
     bool is_halted_ = false;
+
+    stop_state stop_;
+    int protocols_on_stack_ = 0;
+    std::vector<ready_wait> ready_waits_;
+    steady_time check_ready_at_ = steady_time::max();
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

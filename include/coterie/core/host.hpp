@@ -21,6 +21,7 @@
 #include <coterie/core/hosted.hpp>                // IWYU pragma: export
 #include <coterie/core/impl/call_table.hpp>       // IWYU pragma: export
 #include <coterie/core/impl/host_failures.hpp>    // IWYU pragma: export
+#include <coterie/core/impl/host_life_cycle.hpp>  // IWYU pragma: export
 #include <coterie/core/impl/host_protocols.hpp>   // IWYU pragma: export
 #include <coterie/core/impl/host_timers.hpp>      // IWYU pragma: export
 #include <coterie/core/impl/hosted_calls.hpp>     // IWYU pragma: export

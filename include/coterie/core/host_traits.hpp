@@ -40,6 +40,25 @@ struct host_traits {
     bool has_real_time = false;
 };
 
+/// The stages of a graceful stop, in their order. All protocols of a host go through each of them together.
+enum class stop_stage : std::uint8_t {
+    finishing,     ///< new calls are refused, and those in flight finish
+    handing_over,  ///< leadership, and data that no peer has, go to other nodes
+    departing,     ///< a node that leaves for good tells the cluster
+};
+
+/// How far a graceful stop has come. The host passes it, again and again, to each protocol that has
+///
+///   std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+///
+/// That returns what the protocol still waits for, or an empty text. A stage ends when nothing is awaited, or its time is
+/// over. Whatever is still awaited at the end of the last stage is left behind, and the stop fails.
+struct stop_progress {
+    stop_stage stage = stop_stage::finishing;
+    /// Whether the node leaves for good, so that its disk may be deleted.
+    bool is_leaving = false;
+};
+
 /// A hash of the state of a replica. Replicas whose other members are equal must have equal hashes.
 struct replica_state_hash {
     std::uint64_t cluster = 0;

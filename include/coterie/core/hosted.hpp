@@ -97,6 +97,9 @@ private:
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
     [[nodiscard]] virtual bool is_flushed() const = 0;
+    /// These two return what the protocol waits for, or an empty text. Requires: they are called within `step`.
+    [[nodiscard]] virtual std::string continue_stop(const stop_progress& stop) = 0;
+    [[nodiscard]] virtual std::string why_not_ready(steady_time since) = 0;
     [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
 
     /// The next deadline, and the place among the protocols of the host.
@@ -197,6 +200,16 @@ private:
     [[nodiscard]] bool is_flushed() const override {
         if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
         return true;
+    }
+    [[nodiscard]] std::string continue_stop([[maybe_unused]] const stop_progress& stop) override {
+        if constexpr (requires { protocol_.continue_stop(stop, now(), out_); })
+            return protocol_.continue_stop(stop, now(), out_);
+        return is_flushed() || stop.stage == stop_stage::finishing ? "" : "may_stop_host is false";
+    }
+    [[nodiscard]] std::string why_not_ready([[maybe_unused]] steady_time since) override {
+        if constexpr (requires { protocol_.why_not_ready(since, now(), out_); })
+            return protocol_.why_not_ready(since, now(), out_);
+        return {};
     }
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
         if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })

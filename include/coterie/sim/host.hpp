@@ -13,8 +13,9 @@
 //   world.program<sim::host>(0)->find<counter>("counter")->protocol();
 //
 // Messages are real bytes, and records are real files on the simulated disk. Links lose and delay datagrams. A stream
-// keeps the order, and sends lost data again; a cut or a crash breaks it. A failing disk crashes the node. A node
-// without room on its disk to recover crashes as well, and starts again a second later.
+// keeps the order, and sends lost data again; a cut or a crash breaks it. After a failed write the host completes its calls
+// and reports to `on_failure`, and then the node crashes. A node that cannot recover, because its disk is full or
+// failing, crashes as well, and starts again a second later.
 
 #include <algorithm>
 #include <array>
@@ -147,9 +148,10 @@ public:
         return address == peer;
     }
 
-    /// Stops the node as a real host does whose limit has passed: each call in flight, and each later one, fails with
-    /// `stopped`. The node is silent until the world restarts it. A crash, in contrast, calls no callback.
-    void stop() { halt("the host was stopped"); }
+    using coterie::host::stop;
+    /// Halts the node at once, without a handover: each call in flight, and each later one, fails with `stopped`. After
+    /// either stop, the node is silent until the world restarts it. A crash, in contrast, calls no callback.
+    void stop() { end_stop("the host was halted without a handover"); }
 
 private:
     friend class trial;
@@ -202,7 +204,7 @@ private:
     std::map<const group_commit*, timer_id> writes_;
     std::map<trace::node_id, peer_state> peers_;
     std::uint64_t streams_ = 0;
-    bool finds_no_room_ = false;
+    bool must_start_again_ = false;
     // A program may end its host before the node does.
     detail::anchor in_datagrams_;
     detail::anchor in_streams_;
@@ -332,7 +334,7 @@ COTERIE_DETAIL_DECL expected<any_record_log*, host_error> host::open_log(
         record_log<disk>::open(self_.disk(), "records/" + protocol_name,
                                {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
     if (log.has_value()) return new record_log_on<disk>(*std::move(log));
-    if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
+    if (log.error().code == record_log_errc::no_space) must_start_again_ = true;
     return unexpected(storage_error(log.error()));
 }
 
@@ -352,13 +354,16 @@ COTERIE_DETAIL_DECL void host::start(program& run) {
 #ifdef __cpp_exceptions
     try {
         run(*this);
-    } catch (const bad_expected_access<host_error>&) {
-        if (!finds_no_room_) throw;
+    } catch (const bad_expected_access<host_error>& thrown) {
+        const host_errc code = thrown.error().code;
+        const bool is_failing = code == host_errc::storage && self_.disk().profile().failure > 0;
+        if (is_failing || code == host_errc::disk_full) must_start_again_ = true;
+        if (!must_start_again_) throw;
     }
 #else
     run(*this);
 #endif
-    if (!finds_no_room_) return;
+    if (!must_start_again_) return;
     world& w = self_.world();
     w.crash(self_.id());
     w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
@@ -390,6 +395,7 @@ COTERIE_DETAIL_DECL host::~host() {
 COTERIE_DETAIL_DECL void host::on_storage_failure(const record_log_error& error) {
     // The disk is sound then, so nothing else in the trace explains the crash.
     if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
+    // The node crashes at the end of this event, and so after the host has reported the failure.
     self_.world().crash(self_.id());
 }
 

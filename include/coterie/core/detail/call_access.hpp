@@ -35,6 +35,8 @@ struct call_access {
         return id;
     }
 
+    static host& host_of(any_hosted& target) { return *target.host_; }
+
     static void cancel(any_hosted& target, call_id id) { target.cancel(id); }
 
     /// Gives the current exception to the host of a protocol. If that is gone, it throws the exception again.

@@ -64,6 +64,8 @@ struct call_type {
     using result = call_result<Value, Cause>;
     static constexpr bool writes = Effect == call_effect::writes;
     static constexpr call_series series = Series;
+    /// True in a call that waits for what a stopping node has no use for, such as a lock. A stop abandons it at once.
+    static constexpr bool ends_at_stop = false;
 
     /// Returns the error of a call that was certainly not applied.
     [[nodiscard]] static unexpected<error> not_applied(call_errc code, Cause cause,

@@ -40,6 +40,7 @@ public:
     /// Takes an event of the protocol.
     virtual next_step take(const void* event) = 0;
     [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
+    [[nodiscard]] virtual bool ends_at_stop() const noexcept = 0;
     virtual abandoned abandon() = 0;
     /// Makes an error the result.
     virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
@@ -57,6 +58,10 @@ public:
     /// Passes an event to the calls that wait for it. Returns: true if nobody else is to get it.
     bool respond(const responses& to, const void* event);
     bool cancel(call_id id);
+    /// Returns whether a caller still waits for a result.
+    [[nodiscard]] bool has_callers() const noexcept;
+    /// Ends the calls for which a stop does not wait. Requires: it is called within `step`.
+    void give_up_waits();
     /// Completes all calls, since the node has stopped.
     void stop();
     /// Forgets the calls without a deadline, whose callbacks no destructor may call.

@@ -44,6 +44,8 @@ public:
         return result_.has_value() && result_->has_value();
     }
 
+    [[nodiscard]] bool ends_at_stop() const noexcept override { return Call::ends_at_stop; }
+
     abandoned abandon() override {
         auto& protocol = hosted_->protocol_;
         const std::uint64_t number = request_.number;

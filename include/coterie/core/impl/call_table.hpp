@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -124,11 +125,26 @@ COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
 COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
     const call_id id = at->first;
     const abandoned outcome = at->second.call->abandon();
-    at->second.call->fail(why, outcome != abandoned::never_sent, {});
+    const std::string reason = why == call_errc::stopped ? host::stopped_text : "";
+    at->second.call->fail(why, outcome != abandoned::never_sent, reason);
     taken_call taken = waiting_.extract(at);
     // The protocol still works on it, so it also keeps its place within `max_calls`.
     if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
     return taken;
+}
+
+COTERIE_DETAIL_DECL bool call_table::has_callers() const noexcept {
+    for (const auto& [id, waiting] : waiting_)
+        if (waiting.call != nullptr) return true;
+    return false;
+}
+
+COTERIE_DETAIL_DECL void call_table::give_up_waits() {
+    for (auto next = waiting_.begin(); next != waiting_.end();) {
+        const auto at = next++;
+        if (at->second.call != nullptr && at->second.call->ends_at_stop())
+            defer(give_up(at, call_errc::stopped), {});
+    }
 }
 
 COTERIE_DETAIL_DECL void call_table::stop() {

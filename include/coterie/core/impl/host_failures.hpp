@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// How a host stops, and how it passes on the exceptions of users' code. core/host.hpp includes this header.
+// How a host halts, and how it passes on the exceptions of users' code. core/host.hpp includes this header.
 
 #include <cstddef>
 #include <exception>  // IWYU pragma: keep
@@ -45,6 +45,7 @@ COTERIE_DETAIL_DECL void host::halt(std::string reason) {
     refuse_calls(std::move(reason));
     if (std::exchange(is_halted_, true)) return;
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
+    complete_ready_waits();
     arm();
 }
 
@@ -53,12 +54,18 @@ COTERIE_DETAIL_DECL void host::halt_on_failure(std::string reason) {
     halt(std::move(reason));
 }
 
+COTERIE_DETAIL_DECL void host::report_failure() {
+    run_guarded([this] { failure_handler_(failure_); });
+    tell_stopped(failure_);
+}
+
 COTERIE_DETAIL_DECL void host::halt_in_destructor() {
     for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
     if (is_halted_)
         complete_deferred_calls();
     else
         halt("the host was destroyed");
+    complete_ready_waits();
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS

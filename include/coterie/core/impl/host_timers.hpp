@@ -60,6 +60,7 @@ COTERIE_DETAIL_DECL void host::on_alarm() {
     if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
     run_timers(time);
     wake_protocols(time);
+    if (check_ready_at_ <= time || is_halted_) complete_ready_waits();
     if (has_log()) observer_->woke();
     arm();
     if (!thrown_.empty()) rethrow_next();
@@ -103,7 +104,7 @@ COTERIE_DETAIL_DECL void host::schedule(detail::any_hosted& p) {
 }
 
 COTERIE_DETAIL_DECL void host::arm() {
-    steady_time due = thrown_.empty() ? deferred_until_ : now();
+    steady_time due = thrown_.empty() ? std::min(deferred_until_, check_ready_at_) : now();
     if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
     if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
     const auto next = due == steady_time::max() ? std::nullopt : std::optional(due);

@@ -28,6 +28,7 @@ decltype(auto) hosted<P>::call(F&& f) {
     host_->assert_own_thread();
     start();
     const auto invoke = [&]() -> decltype(auto) {
+        const detail::counted_scope inside(host_->protocols_on_stack_);
         return std::forward<F>(f)(protocol_, now(), out_);
     };
     const auto go_on = [this] {
@@ -56,6 +57,7 @@ template <hostable_protocol P>
 template <class Work>
 void hosted<P>::guard(Work&& work) {
     if (is_torn_) return;
+    const detail::counted_scope inside(host_->protocols_on_stack_);
     detail::try_catch(work, [this] {
         host_->keep_exception();
         tear();
@@ -145,6 +147,7 @@ COTERIE_DETAIL_DECL void detail::any_hosted::tear() {
     if (host_->has_log()) host_->observer_->threw(this, what);
     host_->halt_on_failure("an exception has left the state of " + name_ + " unknown: " + what);
     host_->on_protocol_failure();
+    host_->report_failure();
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS

@@ -117,7 +117,7 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
 COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
                                        std::span<const std::byte> packet,
                                        const decode_limits& limits) {
-    if (is_halted_) return true;
+    if (is_halted_ || stop_.is_closing) return true;
     decode_limits named = limits;
     named.written_by = wire_release::commit_ec43dc4;  // 6e15778 had no host.
     reader r(packet, named);

@@ -179,7 +179,8 @@ COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
     if (!result.has_value()) {
         halt_on_failure("records cannot be written, and this node has stopped: " +
                         to_string(result.error()));
-        return on_storage_failure(result.error());
+        on_storage_failure(result.error());
+        return report_failure();
     }
     ++status_.groups;
     const persist_token durable = p.log_->finish();

@@ -150,4 +150,29 @@ private:
     F f_;
 };
 
+/// Passes on the result of `host::wait_until_ready`, which keeps the timeout, so that the error has its reason.
+class ready_call
+    : public coterie::detail::call_type<void, nothing, coterie::detail::call_effect::none,
+                                        coterie::detail::call_series::polled> {
+public:
+    ready_call(coterie::detail::any_hosted* target, saturated_nanoseconds timeout)
+        : target_(target), timeout_(timeout) {}
+
+    std::optional<result> poll(auto& /*protocol*/, steady_time /*now*/, auto& /*out*/) {
+        if (result_ == nullptr) {
+            result_ = std::make_shared<std::optional<result>>();
+            coterie::detail::call_access::host_of(*target_).wait_until_ready(
+                timeout_, [kept = result_](result outcome) { *kept = std::move(outcome); });
+        }
+        return *result_;
+    }
+
+    static constexpr bool ends_at_stop = true;
+
+private:
+    coterie::detail::any_hosted* target_;
+    saturated_nanoseconds timeout_;
+    std::shared_ptr<std::optional<result>> result_;
+};
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
