@@ -14,5 +14,6 @@
 #include <coterie/consensus/raft.hpp>
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/replicated_server.hpp>
+#include <coterie/sim/cluster_operator.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/nemesis.hpp>

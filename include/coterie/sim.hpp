@@ -8,6 +8,7 @@
 // names in the programs that include this header.
 
 #include <coterie/sim/clock_faults.hpp>
+#include <coterie/sim/cluster_operator.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/duration_text.hpp>
@@ -26,6 +27,7 @@
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/node_clock.hpp>
 #include <coterie/sim/parse_fault_script.hpp>
+#include <coterie/sim/procedures.hpp>
 #include <coterie/sim/protocol_host.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/sim/script_error.hpp>

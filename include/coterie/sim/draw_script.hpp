@@ -58,6 +58,18 @@ struct fault_weights {
     std::uint32_t disk_slow = 1;
     /// Writes and syncs of a disk fail at times.
     std::uint32_t disk_failing = 1;
+
+    // The actions of an operator. See sim/cluster_operator.hpp.
+    std::uint32_t stop = 0;         ///< a graceful stop, and later a restart
+    std::uint32_t leave = 0;        ///< a leave, and later a restart
+    std::uint32_t upgrade = 0;      ///< a restart as the new version
+    std::uint32_t downgrade = 0;    ///< a restart as the old version
+    std::uint32_t disk_empty = 0;   ///< a restart with an empty disk
+    std::uint32_t disk_revert = 0;  ///< a copy of a disk, and later a restart with that copy
+    std::uint32_t replace = 0;      ///< a replacement under a new name
+    std::uint32_t scale_up = 0;     ///< one node more
+    std::uint32_t scale_down = 0;   ///< one node less
+    std::uint32_t restore = 0;      ///< a backup, and later its restore on all nodes
 };
 
 /// The options of a random fault script: how long, how often, how hard.
@@ -177,6 +189,16 @@ private:
                 {w.disk_full, &script_drawer::draw_full},
                 {w.disk_slow, &script_drawer::draw_slow},
                 {w.disk_failing, &script_drawer::draw_failing},
+                {w.stop, &script_drawer::draw_action<fault_kind::stop>},
+                {w.leave, &script_drawer::draw_action<fault_kind::leave>},
+                {w.upgrade, &script_drawer::draw_action<fault_kind::upgrade>},
+                {w.downgrade, &script_drawer::draw_action<fault_kind::downgrade>},
+                {w.disk_empty, &script_drawer::draw_action<fault_kind::disk_empty>},
+                {w.disk_revert, &script_drawer::draw_action<fault_kind::disk_revert>},
+                {w.replace, &script_drawer::draw_action<fault_kind::replace>},
+                {w.scale_up, &script_drawer::draw_action<fault_kind::scale_up>},
+                {w.scale_down, &script_drawer::draw_action<fault_kind::scale_down>},
+                {w.restore, &script_drawer::draw_action<fault_kind::restore>},
             };
         std::uint64_t sum = 0;
         for (const auto& kind : kinds) sum += kind.first;
@@ -328,6 +350,39 @@ private:
     void draw_failing(nanoseconds t, nanoseconds end) {
         draw_bad_disk(t, end,
                       {.kind = fault_kind::disk_failing, .failing = up_to(profile_.disk_failing)});
+    }
+
+    template <fault_kind Kind>
+    void draw_action(nanoseconds t, nanoseconds end) {
+        const auto node = Kind == fault_kind::restore ? claim(t, t) : claim_out(t, end);
+        if (!node) return;
+        const std::string& name = nodes_[*node];
+        if (Kind == fault_kind::restore) {
+            add({.at = t, .kind = fault_kind::backup, .node = name});
+            add_end({.at = end, .kind = Kind});
+        } else if (Kind == fault_kind::disk_revert) {
+            add({.at = t, .kind = fault_kind::disk_copy, .node = name});
+            add_end({.at = end, .kind = Kind, .node = name});
+        } else {
+            add({.at = t, .kind = Kind, .node = name});
+        }
+        if (Kind == fault_kind::stop || Kind == fault_kind::leave)
+            add_end({.at = end, .kind = fault_kind::restart, .node = name});
+        const bool begins_later = Kind == fault_kind::restore || Kind == fault_kind::disk_revert;
+        draw_interruption(begins_later ? end : t, name);
+    }
+
+    // A step of a procedure may take only a round trip, so faults at independent times would hardly ever hit it.
+    void draw_interruption(nanoseconds begun, const std::string& name) {
+        const std::chrono::milliseconds delay((1 << uniform_below(random_, 10)) - 1);
+        const nanoseconds t = coterie::detail::saturating_sum(begun, delay);
+        const nanoseconds end = coterie::detail::saturating_sum(t, pause(profile_.lasting));
+        if (t >= profile_.duration) return;
+        const fault_weights& w = profile_.weights;
+        const std::uint64_t choice = uniform_below(random_, 5);
+        if (choice == 0 && w.partition > 0) draw_partition(t, end);
+        if (choice == 1 && w.crash > 0) draw_crash(t, end);
+        if (choice == 2 && w.crash > 0) add({.at = t, .kind = fault_kind::restart, .node = name});
     }
 
     const nemesis_profile& profile_;

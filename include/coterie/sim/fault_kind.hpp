@@ -49,11 +49,29 @@ enum class fault_kind : std::uint8_t {
     calm,            ///< calm: ends all faults
     clock_offset,    ///< clock n1 offset -30d, or: clock n1 offset 1y for 5s; from the true time
     clock_reset,     ///< clock n1 reset, or: clock n1 reset for 5s; to 1970
+
+    // The actions of an operator, which need a `cluster_operator`:
+    stop,         ///< stop n1: gracefully, until a restart
+    leave,        ///< leave n1: the same by `host::leave`
+    upgrade,      ///< upgrade n1: a graceful restart as the new version of the program
+    downgrade,    ///< downgrade n1: the same as the old version
+    disk_empty,   ///< disk n1 empty: the node crashes, starts with an empty disk, and is repaired
+    disk_copy,    ///< disk n1 copy: keeps a snapshot of its files
+    disk_revert,  ///< disk n1 revert: as `empty`, but with the last copy
+    replace,      ///< replace n1: the machine is lost, and one with a new name takes its place
+    scale_up,     ///< scale up n4: a new node takes this place, if it is vacant
+    scale_down,   ///< scale down n1: the node is removed, and leaves for good
+    backup,       ///< backup n1
+    restore,      ///< restore: all nodes crash, and start from the last backup
 };
 
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+[[nodiscard]] constexpr bool is_action(fault_kind kind) noexcept {
+    return kind >= fault_kind::stop;
+}
 
 /// What a part of a fault's text stands for.
 enum class operand : std::uint8_t {
@@ -131,11 +149,23 @@ inline constexpr fault_syntax fault_table[] = {
      "clock",
      {operand::node, "offset", operand::offset, operand::lasting}},
     {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
+    {fault_kind::stop, "stop", {operand::node}},
+    {fault_kind::leave, "leave", {operand::node}},
+    {fault_kind::upgrade, "upgrade", {operand::node}},
+    {fault_kind::downgrade, "downgrade", {operand::node}},
+    {fault_kind::disk_empty, "disk", {operand::node, "empty"}},
+    {fault_kind::disk_copy, "disk", {operand::node, "copy"}},
+    {fault_kind::disk_revert, "disk", {operand::node, "revert"}},
+    {fault_kind::replace, "replace", {operand::node}},
+    {fault_kind::scale_up, "scale", {"up", operand::node}},
+    {fault_kind::scale_down, "scale", {"down", operand::node}},
+    {fault_kind::backup, "backup", {operand::node}},
+    {fault_kind::restore, "restore"},
 };
 
 /// Whether each kind has exactly one row.
 [[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
-    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::clock_reset) + 1;
+    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::restore) + 1;
     for (std::size_t kind = 0; kind < kinds; ++kind)
         if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
                 return static_cast<std::size_t>(row.kind) == kind;

@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdio>
 #include <optional>
 #include <set>
 #include <span>
@@ -41,10 +42,12 @@ public:
     explicit nemesis(world& w);
 
     /// Applies a fault now. Returns: false if it names an unknown node; then nothing was done. A partition covers the
-    /// nodes that exist now.
+    /// nodes that exist now. The actions of an operator go to the world's `cluster_operator`; without one they are
+    /// refused too, with a line on stderr.
     bool apply(const fault& f);
 
 private:
+    bool apply_to_world(const fault& f);
     bool apply_to_link(const fault& f, trace::node_id from, trace::node_id to);
     void apply_to_node(const fault& f, trace::node_id id);
     void apply_to_clock(const fault& f, trace::node_id id);
@@ -142,6 +145,19 @@ COTERIE_DETAIL_DECL nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count
 }
 
 COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
+    if (world_->show_to_operator_) {
+        fault renamed = f;
+        world_->show_to_operator_(renamed);
+        return detail::is_action(f.kind) || apply_to_world(renamed);
+    }
+    if (!detail::is_action(f.kind)) return apply_to_world(f);
+    std::string what;
+    f.append_what(what);
+    std::fputs((what + " is skipped: the world has no sim::cluster_operator\n").c_str(), stderr);
+    return false;
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply_to_world(const fault& f) {
     const std::optional<trace::node_id> node = world_->find(f.node);
     const std::optional<trace::node_id> to = world_->find(f.to);
     if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;

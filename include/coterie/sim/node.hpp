@@ -146,6 +146,7 @@ public:
 
 private:
     friend class sim::world;
+    friend class cluster_operator;
     friend class trial;
     template <class>
     friend class network;
@@ -197,6 +198,7 @@ private:
     std::uint64_t incarnation_ = 0;
     bool running_ = false;
     bool doomed_ = false;
+    bool is_retired_ = false;  // Nothing starts it.
     event_queue<timer_id> deadlines_;
     detail::slot_table<timer> timers_;
     /// The last one given; never 0.
@@ -302,6 +304,7 @@ COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
 }
 
 COTERIE_DETAIL_DECL void node::start() {
+    if (is_retired_) return;
     ++incarnation_;
     state_ = node_state::up;
     events_->tell(incarnation_ == 1 ? trace::trace_kind::start : trace::trace_kind::restart, id_,

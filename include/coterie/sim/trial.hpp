@@ -29,8 +29,10 @@
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/sim/cluster_operator.hpp>  // IWYU pragma: export
 #include <coterie/sim/detail/test_schedule.hpp>
 #include <coterie/sim/fault.hpp>
+#include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/scenario_setup.hpp>
@@ -53,8 +55,10 @@ class trial {
 public:
     /// The simulation of this run.
     sim::world world;
-    /// The names of the nodes, without the clients.
+    /// The names of the first nodes, without the clients.
     const std::vector<std::string> names;
+    /// Carries out the actions that have a weight in the options, and knows the present members.
+    cluster_operator operators{world, names};
 
     /// Returns the number of operations in this run, which shrinking lowers.
     [[nodiscard]] int operations() const noexcept { return static_cast<int>(times_.size()); }
@@ -226,6 +230,14 @@ inline void trial::check_setup() {
 
     std::vector<std::string> all = detail::client_names(options_.clients);
     for (trace::node_id id = 0; id < world.node_count(); ++id) all.push_back(world.at(id).name());
+    for (const std::string& name : detail::place_names(options_))
+        if (options_.faults.weights.scale_up > 0) all.push_back(name);
+    for (const fault& f : faults_.faults) {
+        if (f.kind == fault_kind::scale_up) all.push_back(f.node);
+        if (f.kind == fault_kind::backup)
+            expect(operators.steps.backup && operators.steps.restore,
+                   "invalid test: set backup and restore in run.operators.steps");
+    }
     expect(!find_unknown_node(faults_, all), "invalid setup: a fault names an unknown node");
     for (const fault& f : faults_.faults)
         expect(f.at - options_.faults.duration <= options_.faults.calm,
@@ -276,7 +288,8 @@ inline void trial::run_for(std::chrono::nanoseconds d) {
 }
 
 inline void trial::start_operation() {
-    const std::string& name = names[coterie::detail::index_below(random_, names.size())];
+    const std::vector<std::string>& members = operators.members();
+    const std::string& name = members[coterie::detail::index_below(random_, members.size())];
     const std::optional<trace::node_id> id = world.find(name);
     COTERIE_ASSERT(id.has_value());
     node& chosen = world.at(*id);
@@ -301,24 +314,27 @@ inline task<> trial::run_client(node& self) {
     }
 }
 
-// The calm counts from the end of the last operation, so that slow clients do not use up the time to converge.
+// The calm counts from the end of the last operation or procedure, so that slow ones do not use up the time to converge.
 inline void trial::run_calm() {
     constexpr std::chrono::nanoseconds step = std::chrono::milliseconds(100);
     const auto patience =
         std::max<std::chrono::nanoseconds>(options_.faults.calm, std::chrono::minutes(1));
     std::chrono::nanoseconds idle{};
     std::map<trace::node_id, int> restarts;
-    while (idle < (unfinished_ > 0 ? patience : options_.faults.calm)) {
-        const int before = unfinished_;
+    const auto pending = [this] { return unfinished_ + (operators.unfinished().empty() ? 0 : 1); };
+    while (idle < (pending() > 0 ? patience : options_.faults.calm)) {
+        const int before = pending();
         run_for(step);
-        idle = unfinished_ == before ? idle + step : std::chrono::nanoseconds();
+        idle = pending() == before ? idle + step : std::chrono::nanoseconds();
         // A write that has failed before the calm can still crash its node in the calm.
         for (trace::node_id id = 0; id < world.node_count(); ++id) {
-            if (world.at(id).state() != node_state::down) continue;
+            if (world.at(id).state() != node_state::down || world.at(id).is_retired_) continue;
             expect(++restarts[id] <= 10, "crash loop in the calm: " + world.at(id).name());
             world.restart(id);
         }
     }
+    expect(operators.unfinished().empty(),
+           "a procedure does not end in the calm: " + operators.unfinished());
     expect(unfinished_ == 0, "no progress: an operation does not end in the calm");
 }
 

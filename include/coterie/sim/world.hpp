@@ -54,6 +54,8 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
+struct fault;
+
 namespace detail {
 
 class any_network;
@@ -218,6 +220,8 @@ public:
 private:
     template <class>
     friend class network;
+    friend class cluster_operator;
+    friend class nemesis;
 
     trace::node_id add_machine(std::string_view name,
                                callback<detail::program*(node&)> make_program);
@@ -241,6 +245,8 @@ private:
     hash_key hash_key_;
     /// Of each node, the number of its present discipline.
     std::vector<std::uint64_t> disciplines_;
+    /// Shows each fault of a nemesis to the cluster_operator, which may change its names.
+    callback<void(fault&)> show_to_operator_;
 };
 
 // --- details ---------------------------------------------------------------------------------------

@@ -29,6 +29,14 @@ inline std::vector<std::string> client_names(std::size_t count) {
     return names;
 }
 
+/// Returns the names that scripts may use: the nodes, two vacant places if the cluster scales up, and the clients.
+inline std::vector<std::string> place_names(const test_options& options) {
+    const bool scales_up = options.faults.weights.scale_up > 0;
+    std::vector<std::string> names = node_names(scales_up ? options.nodes + 2 : options.nodes);
+    for (const std::string& name : client_names(options.clients)) names.push_back(name);
+    return names;
+}
+
 /// Returns the start times of the operations, in order.
 inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t count,
                                                                   std::chrono::nanoseconds duration,
@@ -73,8 +81,7 @@ inline nemesis_profile profile_of(const test_options& options, std::uint64_t see
 
 /// Draws the faults of a seed. The clients get only the faults of links.
 inline fault_script draw_test_faults(const test_options& options, std::uint64_t seed) {
-    std::vector<std::string> names = node_names(options.nodes);
-    for (const std::string& name : client_names(options.clients)) names.push_back(name);
+    const std::vector<std::string> names = place_names(options);
     rng random(seed, "faults");
     fault_script script =
         script_drawer(profile_of(options, seed), names, random, options.clients).draw();
