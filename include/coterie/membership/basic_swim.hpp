@@ -99,6 +99,10 @@ public:
     static constexpr bool gossips_addresses = true;
     /// See `peer_protocol`.
     void met(const std::string& peer, steady_time now, output& out);
+    /// See `stop_progress`. A node that leaves tells the others in the last stage. That never delays or fails a stop.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// See `host::wait_until_ready`. A node is ready once it has joined, or if it knows of nobody to join.
+    [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
 
 private:
     using row_id = detail::member_rows::row_id;
@@ -278,6 +282,7 @@ private:
     std::size_t next_contact_ = 0;
     std::size_t configured_contacts_ = 0;  // those of `join` follow them
     std::uint64_t broadcast_number_ = 0;
+    bool has_joined_ = false;
     bool has_just_joined_ = false;
     bool is_replaced_ = false;  // this node has left, and its name stands for another process
     std::uint32_t sequence_ = 0;

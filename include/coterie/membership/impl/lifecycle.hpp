@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -144,6 +145,29 @@ void basic_swim<M>::leave(steady_time now, output& out) {
     spread(self, t);
     gossip_at_ = t;
     gossip(t, out);
+}
+
+template <class M>
+std::string basic_swim<M>::continue_stop(const stop_progress& stop, steady_time now, output& out) {
+    if (stop.stage != stop_stage::departing) return {};
+    if (stop.is_leaving) leave(now, out);
+    if (rows_[self].state != member_state::left) return {};
+    // Nobody acknowledges gossip, so its remaining rounds need not wait for their turn.
+    constexpr int most_rounds = 8;
+    for (int i = 0; i < most_rounds && !has_left(); ++i) gossip(notice_pause(now), out);
+    return {};
+}
+
+template <class M>
+std::string basic_swim<M>::why_not_ready(steady_time /*since*/, steady_time now,
+                                         output& /*out*/) const {
+    if (rows_[self].state == member_state::left) return "this node has left or was removed";
+    if (has_joined_) return {};
+    if (!options_.contacts.empty()) return "waits to join through " + options_.contacts.front();
+    // A node that the host has met may be a client without SWIM, so it gets only a short time to respond.
+    if (!strangers_.empty() && awake(now) < greet_at_)
+        return "waits to join through " + strangers_.front();
+    return {};
 }
 
 template <class M>

@@ -184,6 +184,7 @@ bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output&
     // In a small cluster gossip misses somebody now and then: who has just joined asks once more.
     if (rows_.up().empty()) {
         push_pull_at_ = std::min(push_pull_at_, saturating_add(t, 2 * options_.probe_interval));
+        has_joined_ = true;
         has_just_joined_ = true;
     }
     const row_id id = rows_.add(n, t);
