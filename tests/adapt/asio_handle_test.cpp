@@ -130,12 +130,14 @@ TEST_CASE("stop completes the callbacks of a handle before it reports") {
     handle_texts came;
     n.handle.submit(1, ample, [&](const auto&) { came.emplace_back("call"); });
     while (n.shared->protocol().status().under_way == 0) n.io.run_one();
-    const auto on_stop = [&](bool) {
+    const auto on_stop = [&](bool has_succeeded) {
+        CHECK(!has_succeeded);
+        CHECK(n.node->left_behind().starts_with("tally: "));
         came.emplace_back("stop");
         n.handle.submit(1, ample, [&](const auto&) { came.emplace_back("late call"); });
     };
     // The late call comes from the io_context's thread, so its callback runs there too.
-    n.node->after({}, [&] { n.node->stop(ample, on_stop); });
+    n.node->after({}, [&] { n.node->stop(std::chrono::milliseconds(20), on_stop); });
     n.io.run();
     CHECK(came == handle_texts{"call", "stop", "late call"});
 }
@@ -165,6 +167,27 @@ TEST_CASE("a host with its own thread serves request threads", "[concurrent]") {
     CHECK(node->stop(ample));
     CHECK(text_of_call(handle.submit(1, ample, asio::use_future).get()) ==
           "this node has stopped: the host was stopped (not applied)");
+}
+
+TEST_CASE("another thread waits until a node is ready, and makes it leave", "[concurrent]") {
+    const bool has_quorum = GENERATE(true, false);
+    const test::temporary_folder folder;
+    const auto node = adapt::host_thread::open(options_in(folder)).value();
+    const tally_handle handle = node->add("tally", tally_node(has_quorum)).value();
+    node->start();
+    const auto why_not_ready = [&](std::chrono::nanoseconds timeout) {
+        const auto ready = handle.wait_until_ready(timeout, asio::use_future).get();
+        return ready ? "" : ready.error().reason;
+    };
+    if (has_quorum) {
+        CHECK(why_not_ready(ample).empty());
+    } else {
+        CHECK(why_not_ready(std::chrono::milliseconds(20)).starts_with("tally: "));
+    }
+    const bool has_left = node->leave(std::chrono::milliseconds(100));
+    CHECK(has_left == node->host().left_behind().empty());
+    CHECK(node->stop(ample) == has_left);
+    CHECK(why_not_ready(ample) == "the host was stopped");
 }
 
 TEST_CASE("a host with its own thread reports exceptions", "[concurrent]") {

@@ -8,6 +8,7 @@
 #include "support/catch.hpp"
 #include "support/exception_suite.hpp"
 #include "support/host_suite.hpp"
+#include "support/life_cycle_suite.hpp"
 
 using coterie::channel;
 using coterie::test::socket_cluster;
@@ -90,4 +91,14 @@ TEST_CASE("a node recovers after `add` has thrown on sockets") {
 TEST_CASE("a protocol that throws stops its node on sockets") {
     socket_cluster nodes;
     check_throwing_protocol(nodes, GENERATE(channel::datagram, channel::stream));
+}
+
+TEST_CASE("a host on sockets stops gracefully") {
+    socket_cluster nodes;
+    coterie::test::life_cycle::check_stop(nodes);
+}
+
+TEST_CASE("a host on sockets tells when it is ready") {
+    socket_cluster nodes;
+    coterie::test::life_cycle::check_readiness(nodes);
 }

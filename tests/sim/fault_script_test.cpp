@@ -65,6 +65,18 @@ at 18s    clock n1 offset 400d for 5s
 at 18s    clock n1 offset -3153599999999ms
 at 19s    clock n1 reset for 1ms
 at 19s    clock n1 reset
+at 19s    stop n1
+at 19s    leave n1
+at 19s    upgrade n1
+at 19s    downgrade n1
+at 19s    disk n1 empty
+at 19s    disk n1 copy
+at 19s    disk n1 revert
+at 19s    replace n1
+at 19s    scale up n4
+at 19s    scale down n1
+at 19s    backup n1
+at 19s    restore
 from 20s  calm
 )";
 
@@ -78,7 +90,7 @@ TEST_CASE("every fault has a text that is read back", "[sim]") {
     const auto script = parse_fault_script(everything);
     REQUIRE(script.has_value());
     CHECK(to_string(*script) == everything);
-    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::clock_reset); ++kind)
+    for (std::size_t kind = 0; kind <= static_cast<std::size_t>(fault_kind::restore); ++kind)
         CHECK(std::any_of(script->faults.begin(), script->faults.end(), [&](const sim::fault& f) {
             return f.kind == static_cast<fault_kind>(kind);
         }));

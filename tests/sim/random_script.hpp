@@ -46,10 +46,11 @@ inline sim::fault random_fault(rng& random) {
     using kind = sim::fault_kind;
     sim::fault f{.at = random_duration(random),
                  .kind = static_cast<kind>(
-                     uniform_below(random, static_cast<std::uint64_t>(kind::clock_reset) + 1))};
+                     uniform_below(random, static_cast<std::uint64_t>(kind::restore) + 1))};
     switch (f.kind) {
         case kind::heal:
         case kind::calm:
+        case kind::restore:
         case kind::links_well: return f;
         case kind::links: f.change = random_change(random); return f;
         case kind::partition: {
