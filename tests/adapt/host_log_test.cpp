@@ -240,3 +240,12 @@ TEST_CASE("a log reports exceptions, and may throw itself") {
     CHECK(log == lines{"caught an exception: of a timer"});
     CHECK(world.program<sim::host>(0)->status().exceptions == 2);
 }
+
+TEST_CASE("the log names what a stop leaves behind") {
+    logged run;
+    run.add("a", test::add_sum);
+    run.sum("a").submit(1, seconds(60), [](const auto&) {});
+    run["a"].stop(seconds(1));
+    run.world.run_for(seconds(2));
+    CHECK(run.count("a", "error host: stops before it is done: sum: ") == 1);
+}

@@ -86,6 +86,7 @@ public:
                 {"deadline", &call_suite::check_deadline},
                 {"cancellation", &call_suite::check_cancellation},
                 {"stop", &call_suite::check_stop},
+                {"graceful stop", &call_suite::check_graceful_stop},
                 {"failure", &call_suite::check_failure},
                 {"bound", &call_suite::check_bound},
                 {"throwing callbacks", &call_suite::check_throwing_callbacks}};
@@ -178,6 +179,16 @@ private:
         CHECK(in_flight.endings.front().reason == "the host was stopped");
         CHECK(wait_for(begin()).kind == not_applied(call_errc::stopped));
         CHECK(nodes_->at("a").failure().empty());
+    }
+
+    void check_graceful_stop() {
+        host& node = nodes_->at("a");
+        const tracked_call& in_flight = begin();
+        // The timer comes after a handle has passed its call to the host.
+        node.after(std::chrono::microseconds(1), [&node] { node.stop(for_ever); });
+        CHECK(wait_for(in_flight).kind == "ok");
+        REQUIRE(run_until([&] { return node.is_stopped(); }));
+        CHECK(node.left_behind().empty());
     }
 
     /// Its state is unknown after any message.

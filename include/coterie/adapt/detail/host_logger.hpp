@@ -105,6 +105,10 @@ public:
             log(level::error, stopped, "has thrown an exception, and the node stops: " + what);
     }
 
+    void left_behind(const std::string& what) override {
+        log(level::error, nullptr, "stops before it is done: " + what);
+    }
+
     void met(const std::string& peer) override { log(level::debug, nullptr, "met " + peer); }
 
     void stream_changed(const std::string& peer, stream_state state) override {

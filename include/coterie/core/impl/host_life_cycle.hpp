@@ -115,7 +115,10 @@ COTERIE_DETAIL_DECL void host::advance_stop() {
         if (left.empty()) left = find_calls_in_flight();
         if (left.empty() && !is_durable()) left = "records are not durable";
         if (left.empty() && !is_settled) left = "messages are not sent";
-        if (is_settled || now() >= stop_.deadline) return end_stop(left);
+        if (is_settled || now() >= stop_.deadline) {
+            if (has_log() && !left.empty()) observer_->left_behind(left);
+            return end_stop(left);
+        }
     }
     after(std::chrono::milliseconds(1), [this] { advance_stop(); });
 }
