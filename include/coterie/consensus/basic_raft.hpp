@@ -105,7 +105,9 @@ public:
     [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
     /// Returns counters and state for an operator.
     [[nodiscard]] raft_status status() const {
-        return raft_state::status(log_.first(), last_index());
+        raft_status s = raft_state::status(log_.first(), last_index());
+        s.awaited = awaited_voters();
+        return s;
     }
 
     // Commands.
@@ -181,6 +183,8 @@ public:
     /// Call it on the survivor with the latest log. The other nodes must join with empty disks. Commands that only the
     /// lost nodes had are gone, and commands that they had begun may be committed. With this node as the only
     /// voter the cluster gets a new id, and refuses the old disks. Errors: unknown_member if this node is not among the voters.
+    ///
+    /// It also starts a new or restored cluster without a voter that `status().awaited` names. The others keep their disks then.
     result<void> force_members(std::vector<std::string> voters, steady_time now, output& out);
 
     // Snapshots.
@@ -227,6 +231,10 @@ public:
         peers_[at].backoff = {};  // Its new process may load what the last one could not.
         wake(now, out);
     }
+    /// Lets the entries in flight commit, and hands the leadership to a voter that responds. See `stop_progress`.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// Returns an empty text if this node is a member that has applied all that was committed at `since`, or else the cause.
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// See `member_protocol`.
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
@@ -348,6 +356,8 @@ private:
     // Elections.
     [[nodiscard]] bool may_campaign() const noexcept;
     [[nodiscard]] bool is_alone() const noexcept;
+    [[nodiscard]] bool needs_all_votes() const noexcept;
+    [[nodiscard]] std::vector<std::string> awaited_voters() const;
     void begin_election(raft_role as, bool is_handed_over, steady_time now, output& out);
     result<void> take_vote_request(const std::string& from, const message& m, steady_time now,
                                    output& out);
@@ -360,6 +370,7 @@ private:
         raft_state::begin_progress(peer, log_.next(), now);
     }
     bool hand_over_to(std::size_t peer, output& out);
+    std::string seek_successor(steady_time now, output& out);
 
     // Replication.
     [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::size_t> check_commands(
@@ -413,6 +424,7 @@ private:
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
     void judge_round(steady_time now, output& out);
     void begin_reads(steady_time now, output& out);
+    void end_read(std::uint64_t number, raft_event::kind how, output& out);
     void release_reads(output& out);
     void fail_reads(output& out);
     void expire_reads(steady_time now, output& out);

@@ -330,6 +330,10 @@ public:
     void met(const std::string& peer, steady_time now, output& out) {
         if (!stopped_by_) raft_.met(peer, now, out);
     }
+    /// Lets this node's commands finish, and hands the leadership to a voter that responds. See `stop_progress`.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// Returns an empty text if this node can serve all that was acknowledged before `since`, or else the cause.
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// See `member_protocol`.
     auto take_changed_members() { return raft_.take_changed_members(); }
 
@@ -451,8 +455,9 @@ private:
     bool must_send_ = false;
     std::size_t under_way_bytes_ = 0;
     steady_time retry_at_ = steady_time::max();
-    nanoseconds patience_{};        // before commands are sent again
-    std::uint64_t waited_for_ = 0;  // the oldest command when that time began
+    nanoseconds patience_{};                      // before commands are sent again
+    std::uint64_t waited_for_ = 0;                // the oldest command when that time began
+    steady_time finish_by_ = steady_time::max();  // A stop waits for commands until then.
     std::string leader_;
     std::uint64_t term_ = 0;
 

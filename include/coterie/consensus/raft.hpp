@@ -15,18 +15,19 @@
 // Bridging Theory and Practice", 2014: chapters 3 (elections, leader transfer), 4 (members), 5 (snapshots), 6 (clients,
 // reads), 9.6 (pre-vote), 10.2 (writing to disk in parallel).
 
-#include <coterie/consensus/basic_raft.hpp>             // IWYU pragma: export
-#include <coterie/consensus/impl/raft/cluster_id.hpp>   // IWYU pragma: export
-#include <coterie/consensus/impl/raft/elections.hpp>    // IWYU pragma: export
-#include <coterie/consensus/impl/raft/hibernation.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/lifecycle.hpp>    // IWYU pragma: export
-#include <coterie/consensus/impl/raft/members.hpp>      // IWYU pragma: export
-#include <coterie/consensus/impl/raft/messages.hpp>     // IWYU pragma: export
-#include <coterie/consensus/impl/raft/persistence.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/reads.hpp>        // IWYU pragma: export
-#include <coterie/consensus/impl/raft/replication.hpp>  // IWYU pragma: export
-#include <coterie/consensus/impl/raft/roles.hpp>        // IWYU pragma: export
-#include <coterie/consensus/impl/raft/snapshots.hpp>    // IWYU pragma: export
+#include <coterie/consensus/basic_raft.hpp>                // IWYU pragma: export
+#include <coterie/consensus/impl/raft/cluster_id.hpp>      // IWYU pragma: export
+#include <coterie/consensus/impl/raft/elections.hpp>       // IWYU pragma: export
+#include <coterie/consensus/impl/raft/hibernation.hpp>     // IWYU pragma: export
+#include <coterie/consensus/impl/raft/lifecycle.hpp>       // IWYU pragma: export
+#include <coterie/consensus/impl/raft/members.hpp>         // IWYU pragma: export
+#include <coterie/consensus/impl/raft/messages.hpp>        // IWYU pragma: export
+#include <coterie/consensus/impl/raft/persistence.hpp>     // IWYU pragma: export
+#include <coterie/consensus/impl/raft/reads.hpp>           // IWYU pragma: export
+#include <coterie/consensus/impl/raft/replication.hpp>     // IWYU pragma: export
+#include <coterie/consensus/impl/raft/roles.hpp>           // IWYU pragma: export
+#include <coterie/consensus/impl/raft/snapshots.hpp>       // IWYU pragma: export
+#include <coterie/consensus/impl/raft/stop_and_ready.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 

@@ -185,6 +185,9 @@ struct raft_status {
     std::uint64_t snapshot_received = 0;
     /// The size of that snapshot; 0 for a state on disk, whose size is not known in advance.
     std::uint64_t snapshot_size = 0;
+    /// The voters that have not responded to the first election of a new or restored cluster, which needs all of them.
+    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
+    std::vector<std::string> awaited{};
 
     /// Appends name=value for each field, and the lag of each follower. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const;
@@ -225,6 +228,9 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
     append_field(out, "cluster_id", cluster_id);
     append_field(out, "is_hibernating", is_hibernating);
     if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
+    std::string names;
+    for (const std::string& name : awaited) names += (names.empty() ? "" : " ") + name;
+    if (!names.empty()) append_field(out, "awaited", names);
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS

@@ -79,6 +79,20 @@ struct raft_state {
         bool is_ready = false;
         bool is_installed = false;  // read from this node's disk
     };
+    /// The read by which `why_not_ready` learns that the state is current. It has no event.
+    struct ready_probe {
+        std::uint64_t read = 0;  // 0: none is in flight
+        steady_time began;
+        steady_time proven_at = steady_time::min();  // when the last one began that has succeeded
+    };
+    /// How far a graceful stop has come.
+    struct stop_state {
+        std::uint64_t last_entry = 0;                    // when it began
+        steady_time patient_until = steady_time::min();  // in this stage
+        bool declines_to_lead = false;
+        quorum::node_set asked;  // to take over
+        steady_time asked_at = steady_time::min();
+    };
 
     raft_state(raft_identity identity, raft_options options);
     raft_state(const raft_state& other);
@@ -101,6 +115,14 @@ struct raft_state {
     }
     void begin_progress(std::size_t peer, std::uint64_t next, steady_time now);
     [[nodiscard]] bool may_hibernate(std::uint64_t last, steady_time now) const noexcept;
+    [[nodiscard]] bool is_recent(steady_time then, steady_time now) const noexcept {
+        return now < saturating_add(then, 3 * options_.heartbeat_interval);
+    }
+    // A stop waits only while the others respond, because they may be stopping too.
+    [[nodiscard]] bool expects_progress(steady_time now) const noexcept {
+        return now < stopping_.patient_until &&
+               is_recent(role_ == raft_role::leader ? quorum_at_ : silent_since_, now);
+    }
 
     // Members.
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(
@@ -230,6 +252,9 @@ struct raft_state {
     std::uint64_t refused_proposals_ = 0;
     std::uint64_t too_large_snapshots_ = 0;
     std::uint64_t snapshots_installed_ = 0;
+
+    ready_probe probe_;
+    stop_state stopping_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -33,7 +33,14 @@ bool basic_raft<C, E, M>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
     return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
-           term_ < max_index;
+           term_ < max_index && !stopping_.declines_to_lead;
+}
+
+// The log of a new or restored cluster names no disks, so a voter that has lost its disk looks like one that is late.
+// Two such voters could elect each other while the third has acknowledged commands.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::needs_all_votes() const noexcept {
+    return disk_ != 0 && latest_members().disks.empty();
 }
 
 // Nobody else can lead. The others are gone by a committed entry: else one of them may still lead, and read by its
@@ -144,8 +151,7 @@ void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
     vote_result standing = quorums_.votes(granted_, refused_);
-    // Where nobody has an entry, nobody could tell a voter that has lost its disk from one that is new.
-    if (last_index() == 0 && disk_ != 0 && standing == vote_result::won &&
+    if (needs_all_votes() && standing == vote_result::won &&
         !quorums_.voters().is_subset_of(granted_))
         standing = refused_.empty() ? vote_result::pending : vote_result::lost;
     if (standing == vote_result::lost) return follow(term_, {}, now, out);

@@ -170,8 +170,7 @@ COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
     steady_time latest = quorum_at_;
     if (!is_hibernating_) latest = std::max(latest, heartbeat_at_ - options_.heartbeat_interval);
     for (const peer_progress& p : peers_) latest = std::max(latest, p.heard_at);
-    s.has_quorum =
-        is_hibernating_ || latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
+    s.has_quorum = is_hibernating_ || is_recent(quorum_at_, latest);
     s.has_lease = !is_hibernating_ && has_lease(latest);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];

@@ -210,12 +210,19 @@ void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
 }
 
 template <replicable C, class E, class M>
+void basic_raft<C, E, M>::end_read(std::uint64_t number, raft_event::kind how, output& out) {
+    if (number != probe_.read) return tell({.what = how, .index = number}, out);
+    probe_.read = 0;
+    if (how == raft_event::kind::readable) probe_.proven_at = probe_.began;
+}
+
+template <replicable C, class E, class M>
 void basic_raft<C, E, M>::release_reads(output& out) {
     erase_reads([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
             if (r.index > applied_) return false;
-            tell({.what = raft_event::kind::readable, .index = r.number}, out);
+            end_read(r.number, raft_event::kind::readable, out);
         } else {
             message& m = send(r.from, raft_kind::read_answer, out);
             m.yes = true;
@@ -237,7 +244,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
     erase_reads([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
-        if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
+        if (r.from.empty()) end_read(r.number, raft_event::kind::read_failed, out);
         return true;
     });
 }

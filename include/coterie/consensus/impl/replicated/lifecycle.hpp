@@ -151,4 +151,26 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
     return number;
 }
 
+template <replicable_machine S, class M>
+std::string basic_replicated<S, M>::continue_stop(const stop_progress& stop, steady_time now,
+                                                  output& out) {
+    if (stopped_by_) return {};
+    std::string awaited = raft_.continue_stop(stop, now, out);
+    settle(now, out);
+    // The host waits for calls. It does not know of commands whose results are events.
+    finish_by_ = std::min(finish_by_, saturating_add(now, 3 * options_.raft.heartbeat_interval));
+    if (stop.stage == stop_stage::finishing && begin_ < requests_.size() && now < finish_by_)
+        return "commands are in flight";
+    return awaited;
+}
+
+template <replicable_machine S, class M>
+std::string basic_replicated<S, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+    if (std::string problem = storage_problem(); !problem.empty()) return problem;
+    if (stopped_by_) return describe(*stopped_by_);
+    if constexpr (is_stored)
+        if (disk_.is_stalled()) return "the state store has stalled";
+    return raft_.why_not_ready(since, now, out);
+}
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus
