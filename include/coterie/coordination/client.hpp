@@ -162,6 +162,11 @@ public:
 
     /// Takes the boot number and the limits of the host. A call above the limits fails with `too_large`.
     void run_on(const host_traits& host) noexcept { session_.run_on(host); }
+    /// Takes part in `host::stop`. Waits end, and changes in flight finish. A holder may still be working, so it gets the
+    /// event `lost`, and its lock or worker id stays taken until the lease ends.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// Takes part in `host::wait_until_ready`. A client is ready if a request that it has sent since then has succeeded.
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// The functions of `protocol` and `stream_protocol`.
     static void start(steady_time /*now*/, output& /*out*/) {}
     expected<void, error> receive(const std::string& from, const message& m, steady_time now,
@@ -201,6 +206,11 @@ private:
         steady_time due = steady_time::max();
     };
     using entries = std::map<std::uint64_t, entry>;
+    /// A stop waits neither for the calls that handlers make later, nor for a store whose servers have all failed.
+    struct stop_limits {
+        std::uint64_t last_call = 0;
+        std::uint64_t last_failover = 0;
+    };
 
     [[nodiscard]] const detail::lock_task* find_lock(std::uint64_t number) const {
         const auto at = tasks_.find(number);
@@ -234,6 +244,7 @@ private:
     std::set<std::pair<steady_time, std::uint64_t>> due_;  // tasks that wait for a time
     std::uint64_t lease_ = 0;                              // that the tasks know of
     std::uint64_t next_ = 1;
+    std::optional<stop_limits> stop_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -270,6 +281,8 @@ COTERIE_DETAIL_DECL auto client::reschedule(entries::iterator at) -> entries::it
 
 COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output& out) {
     const std::uint64_t number = next_++;
+    // A handler may campaign again at each last event, so a refusal by an event would loop.
+    if (stop_.has_value() && !std::holds_alternative<single_request>(t)) return number;
     advance(tasks_.emplace(number, entry{.what = std::move(t)}).first, now, out);
     settle(now, out);
     return number;
@@ -325,6 +338,35 @@ COTERIE_DETAIL_DECL std::uint64_t client::close(steady_time now, output& out) {
     session_.close(next_, now);
     return begin(single_request{.until = saturating_add(now, session_.options().timeout)}, now,
                  out);
+}
+
+COTERIE_DETAIL_DECL std::string client::continue_stop(const stop_progress& stop, steady_time now,
+                                                      output& out) {
+    const stop_limits limits = stop_.value_or(
+        stop_limits{next_ - 1, session_.failovers_ + session_.options().servers.size()});
+    stop_ = limits;
+    const auto end_task = [&stop](auto& t, const detail::task_context& c) {
+        if constexpr (requires { t.is_held(); }) {
+            if (!t.is_held()) return t.stop(c);
+            if (stop.stage != stop_stage::departing) return;
+            c.store.reason_ = "the host was stopped";
+            t.lose(c);
+        }
+    };
+    for (auto at = tasks_.begin(); at != tasks_.end();) at = with(at, now, out, end_task);
+    settle(now, out);
+    const bool may_wait =
+        stop.stage == stop_stage::finishing && session_.failovers_ <= limits.last_failover;
+    return may_wait && session_.is_writing(limits.last_call) ? "changes are in flight" : "";
+}
+
+COTERIE_DETAIL_DECL std::string client::why_not_ready(steady_time since, steady_time now,
+                                                      output& out) {
+    if (session_.confirmed_at_ >= since) return {};
+    session_.probe(now);
+    settle(now, out);
+    return "the store has not served a read through " +
+           session_.options().servers[session_.server_];
 }
 
 COTERIE_DETAIL_DECL bool client::holds(std::uint64_t lock, steady_time now) const {

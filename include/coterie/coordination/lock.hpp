@@ -94,6 +94,14 @@ public:
     }
     /// Gives the lock back, or the wait up.
     void stop(const task_context& c) { leave({.what = client_event::released}, c); }
+    /// Ends without giving anything back.
+    void lose(const task_context& c) {
+        c.drop();
+        held_.clear(c);
+        c.store.take_back(c.number);
+        if (!is_ending()) why_ = {.what = client_event::lost};
+        finish(c);
+    }
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
     /// Whether the locks are held.
@@ -152,13 +160,6 @@ private:
     void finish(const task_context& c) {
         step_ = step::done;
         tell_why(c);
-    }
-    void lose(const task_context& c) {
-        c.drop();
-        held_.clear(c);
-        c.store.take_back(c.number);
-        if (!is_ending()) why_ = {.what = client_event::lost};
-        finish(c);
     }
     void pass(std::uint64_t revision, const task_context& c);
     void check_place(const task_context& c);

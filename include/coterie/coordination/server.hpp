@@ -151,6 +151,8 @@ public:
 
     /// Takes the limits of the host. A response above them is replaced by the error `too_large`.
     void run_on(const host_traits& host) noexcept { host_ = host; }
+    /// Takes part in `host::stop`. It finishes the requests that it has taken, and sends clients on to the next server.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// The functions of `protocol`.
     void start(steady_time now, output& out);
     expected<void, error> receive(const std::string& from, const message& m, steady_time now,
@@ -163,7 +165,7 @@ private:
         std::string from;  // empty: this process
         std::uint64_t number = 0;
         request asked;
-        steady_time until;  // of a poll
+        steady_time until;  // when a poll ends, or when another request came
     };
     struct lease_end {
         std::uint64_t renewals = 0;
@@ -191,6 +193,7 @@ private:
     std::uint64_t next_ = 1;
     std::uint64_t refused_ = 0;
     bool looks_after_leases_ = false;
+    bool is_stopping_ = false;
     steady_time check_at_ = steady_time::max();
     steady_time polls_until_ = steady_time::max();
 };
@@ -217,6 +220,20 @@ COTERIE_DETAIL_DECL void server::start(steady_time now, output& /*out*/) {
     look_after_leases(true, now);
 }
 
+COTERIE_DETAIL_DECL std::string server::continue_stop(const stop_progress& stop, steady_time now,
+                                                      output& out) {
+    // The last nodes of a cluster can finish nothing. Giving up is safe, because a client repeats its request.
+    constexpr std::chrono::seconds patience(1);
+    is_stopping_ = true;
+    for (auto at = waiting_.begin(); at != waiting_.end();) {
+        const auto& [number, w] = *at++;
+        const bool is_late = stop.stage != stop_stage::finishing || w.until <= now - patience;
+        if (is_late || w.asked.what == request_kind::poll)
+            finish(number, {.error = store_errc::no_answer}, out);
+    }
+    return waiting_.empty() ? "" : "requests are in flight";
+}
+
 COTERIE_DETAIL_DECL std::uint64_t server::ask(request q, steady_time now, output& out) {
     return begin({.from = {}, .number = 0, .asked = std::move(q), .until = now}, now, out);
 }
@@ -241,7 +258,8 @@ COTERIE_DETAIL_DECL std::uint64_t server::begin(waiting_request w, steady_time n
     }
     const request& asked = waiting_.emplace(number, std::move(w)).first->second.asked;
     // Polls leave room for what keeps leases alive.
-    if (waiting_.size() > (is_poll ? options_.max_waiting / 2 : options_.max_waiting)) {
+    if (is_stopping_ ||
+        waiting_.size() > (is_poll ? options_.max_waiting / 2 : options_.max_waiting)) {
         finish(number, {.error = store_errc::unavailable}, out);
     } else if (keyspace::sets_limits(asked)) {
         finish(number, {.error = store_errc::invalid}, out);

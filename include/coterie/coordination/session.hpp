@@ -124,6 +124,8 @@ public:
     }
 
 private:
+    friend class client;
+
     /// A request until its answer has come.
     struct call {
         request asked;
@@ -177,6 +179,8 @@ private:
     [[nodiscard]] bool is_final(call& c, store_errc error) const noexcept;
     void retry_due(steady_time now);
     void check_revision(const call& c, const reply& answer, steady_time now);
+    void probe(steady_time now);
+    [[nodiscard]] bool is_writing(std::uint64_t last_owner) const;
     /// Whether the server has shortened a lease so much that renewals would come too late.
     [[nodiscard]] bool is_too_short(std::chrono::nanoseconds ttl) const noexcept {
         return ttl / 2 < options_.lease.stop_time;
@@ -226,7 +230,9 @@ private:
     std::uint64_t next_lane_ = 0;
     std::uint64_t highest_ = 0;
     std::uint64_t newest_ = 0;  // It is the largest revision since the lease was granted.
-    std::uint64_t check_ = 0;   // This read shows whether the store has gone back.
+    std::uint64_t check_ =
+        0;  // This read shows whether the store responds, and whether it has gone back.
+    steady_time confirmed_at_ = steady_time::min();  // A request of this time has succeeded.
     std::string reason_;
     retry::exponential_backoff<>::state_type poll_delays_{};
     steady_time check_at_ = steady_time::max();  // no call is due before
@@ -460,6 +466,7 @@ COTERIE_DETAIL_DECL void session::finish_grant(const call& c, reply answer, stea
 COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& answer,
                                                  steady_time now) {
     if (c.asked.what == request_kind::poll || answer.error != store_errc::none) return;
+    confirmed_at_ = std::max(confirmed_at_, c.asked_at);
     highest_ = std::max(highest_, answer.revision);
     newest_ = std::max(newest_, answer.revision);
     if (answer.revision == 0 || answer.revision >= c.newest || answer.is_lower_bound) return;
@@ -467,6 +474,10 @@ COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& ans
         reason_ = "the store was restored from a backup";
         return abandon_lease(now);
     }
+    probe(now);
+}
+
+COTERIE_DETAIL_DECL void session::probe(steady_time now) {
     if (!calls_.contains(check_))
         check_ = begin(
             {.asked = {.what = request_kind::list, .keys = {.key = options_.marks + '0'}}}, now);
@@ -656,6 +667,13 @@ COTERIE_DETAIL_DECL void session::finish(std::uint64_t question, const call& c, 
         default:
             if (question != check_) report(c.owner, c.asked.what, std::move(answer), question);
     }
+}
+
+/// Returns whether a change of the store is in flight for an owner from 1 to `last_owner`.
+COTERIE_DETAIL_DECL bool session::is_writing(std::uint64_t last_owner) const {
+    for (const auto& [question, c] : calls_)
+        if (c.asked.what < request_kind::list && c.owner != 0 && c.owner <= last_owner) return true;
+    return std::ranges::any_of(queue_, [&](const queued& q) { return q.owner <= last_owner; });
 }
 
 COTERIE_DETAIL_DECL bool session::take_back(std::uint64_t owner) {

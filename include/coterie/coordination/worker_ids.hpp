@@ -77,8 +77,14 @@ public:
     /// Takes a response about the key of the holder.
     void take_held(const session_result& r, const task_context& c);
     void stop(const task_context& c);
+    /// Ends without giving anything back.
+    void lose(const task_context& c) {
+        if (!is_ending_) why_ = {.what = client_event::lost};
+        finish(why_, c);
+    }
 
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
+    [[nodiscard]] bool is_held() const noexcept { return step_ == step::held && !is_ending_; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
         const steady_time next = std::min({next_at_, wait_end(), held_.due()});
         return next == steady_time::max() || step_ == step::done ? std::nullopt
@@ -180,10 +186,6 @@ private:
         c.store.take_back(c.number);
         step_ = step::done;
         c.tell(std::move(e));
-    }
-    void lose(const task_context& c) {
-        if (!is_ending_) why_ = {.what = client_event::lost};
-        finish(why_, c);
     }
     void leave(client_event why, const task_context& c);
     void give_back(const task_context& c);

@@ -52,6 +52,7 @@ struct store_call : coterie::detail::call_type<client_event, store_errc, Effect>
 class lock_call : public store_call<call_effect::none> {
 public:
     static constexpr bool can_undo = true;
+    static constexpr bool ends_at_stop = true;
 
     lock_call(std::vector<std::string> names, lock_options options)
         : names_(std::move(names)), options_(std::move(options)) {}
