@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>  // IWYU pragma: export
@@ -102,6 +104,7 @@ public:
         auto delta = detail::apply_change(work, state_, f);
         if (!delta.has_value()) return unexpected(delta.error());
         buffer(std::move(*delta));
+        end_of_own_ = next_;
         work.keep();
         wake(now);
         return {};
@@ -116,6 +119,7 @@ public:
         make_room();
         state_.merge(delta);
         buffer(std::move(delta));
+        end_of_own_ = next_;
         wake(now);
         return {};
     }
@@ -148,13 +152,32 @@ public:
     ///
     /// Errors: anti_entropy_errc.
     expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                  output& out);
+                                  output& out) {
+        return receive_from(find(from), m, now, out);
+    }
 
     /// Sends each peer what is new to it, and asks those that do not answer, if it is time.
     void tick(steady_time now, output& out);
 
     /// Returns when tick() is due; nothing if all peers have everything.
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
+
+    /// See `stop_progress`. A stop waits until one peer has this node's updates, and a leave until all have everything.
+    [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time /*now*/,
+                                            output& /*out*/) const {
+        if (stop.stage == stop_stage::finishing || peers_.empty()) return {};
+        if (stop.is_leaving) return is_anybody_behind() ? "a peer lacks updates" : "";
+        const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
+        return std::ranges::any_of(peers_, has_updates) ? "" : "no peer has the last updates";
+    }
+    /// See `host::wait_until_ready`. A node is ready when it has merged the state of each peer.
+    [[nodiscard]] std::string why_not_ready(steady_time /*since*/, steady_time /*now*/,
+                                            output& /*out*/) const
+        requires std::same_as<Address, std::string>
+    {
+        const auto awaited = std::ranges::find(peers_, std::uint64_t{0}, &peer::received);
+        return awaited == peers_.end() ? "" : "waits for the state of " + awaited->at;
+    }
 
 private:
     template <delta_lattice>
@@ -220,6 +243,8 @@ private:
         wake(now);
     }
 
+    expected<void, error> receive_from(peer* sender, const message& m, steady_time now,
+                                       output& out);
     void on_answer(peer& p, const message& m, steady_time now, output& out);
     void on_delta(peer& from, const message& m, steady_time now, output& out);
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
@@ -251,7 +276,8 @@ private:
     State state_;
     std::vector<peer> peers_;
     detail::delta_buffer<State, Address> deltas_;
-    std::uint64_t next_ = 1;  // the number of the next delta
+    std::uint64_t next_ = 1;        // the number of the next delta
+    std::uint64_t end_of_own_ = 0;  // the number after the last delta that was made here
     std::optional<steady_time> due_;
     anti_entropy_status counts_;  // of messages
     int updates_ = 0;             // on the stack

@@ -3,6 +3,7 @@
 
 // The class behind replication/coordinator.hpp, which programs include.
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -433,6 +434,16 @@ private:
         if (!due_.has_value() || at < *due_) due_ = at;
     }
 
+    /// A write that has its quorum counts too, since it may still need a hint.
+    [[nodiscard]] bool has_requests_in_flight() const {
+        return std::ranges::any_of(requests_, [](const request& q) {
+            return q.id != 0 && (q.at != phase::settled || !q.is_read);
+        });
+    }
+    [[nodiscard]] bool is_reachable(std::string_view node) const {
+        const auto known = numbers_.find(node);
+        return known != numbers_.end() && peers_[known->second].is_reachable;
+    }
     [[nodiscard]] request* find(std::uint64_t id);
     [[nodiscard]] std::optional<unsigned> slot_of(const request& q, const address& node) const;
     [[nodiscard]] const peer& at(const request& q, unsigned slot) const {

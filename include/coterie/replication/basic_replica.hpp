@@ -354,6 +354,15 @@ private:
             1'000'000'000 * std::min(bytes, std::uint64_t{1} << 32) / rate));
     }
 
+    std::string sync_for_stop(bool is_last_stage, output& out);
+    std::string hand_off_all(const auto& is_reachable, steady_time now);
+    [[nodiscard]] bool has_keys_of_others() const;
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
+    void probe_replicas(steady_time since, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t disk_errors() const noexcept {
+        return counts_.no_space + counts_.store_failures;
+    }
+
     void begin_life(steady_time now);
     void count(store_errc failure) noexcept;
     template <class What>
@@ -487,6 +496,16 @@ private:
         0;  // Until so many passes have ended, the scan looks for keys of other nodes.
     static constexpr std::size_t most_scans = 64;
     std::vector<scan_slot> scans_;
+
+    // Stopping and readiness.
+    static constexpr std::chrono::milliseconds poll_interval{100};
+    bool is_closed_ = false;
+    steady_time next_redirect_ = steady_time::min();
+    steady_time probed_at_ = steady_time::min();
+    std::map<std::string, steady_time> responded_at_;  // to a probe, by the nodes of the view
+    std::uint64_t errors_before_probe_ = 0;
+    std::uint64_t errors_overcome_ = 0;
+    bool was_ready_ = false;
 
     std::set<std::uint64_t> oversize_;  // tokens that have had a value above the message limit
     detail::part_sender sent_parts_;

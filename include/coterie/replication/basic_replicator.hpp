@@ -99,9 +99,19 @@ public:
 
     /// Adds a peer. The node's own name adds none, but also tells that peers may come after the start.
     void add_peer(const std::string& name);
-    /// Removes a peer.
+    /// Removes a peer. Readiness and stops wait no more for this node, also if it is a contact or a failed member.
     void remove_peer(const std::string& name) {
         mesh_.remove_peer(name);
+        are_peers_changed_ = true;
+    }
+    /// Removes a peer that does not respond. It still counts as a node that may have updates, or lack some.
+    void lose_peer(const std::string& name) {
+        mesh_.lose_peer(name);
+        are_peers_changed_ = true;
+    }
+    /// Removes a peer that leaves. Its last updates are still taken and acknowledged.
+    void retire_peer(const std::string& name) {
+        mesh_.retire_peer(name);
         are_peers_changed_ = true;
     }
 
@@ -123,6 +133,12 @@ public:
         if (!std::exchange(are_peers_changed_, false)) return std::nullopt;
         return peers();
     }
+    /// See `stop_progress`. A peer must get this node's updates, and the whole value if the node leaves or is in memory.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// See `host::wait_until_ready`. A node is ready once it has merged the state of each node that it knows of.
+    ///
+    /// It does without a lost peer if another peer was ready before they met.
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// Returns whether all own updates are sent. On a node in memory, a peer must also have acknowledged them.
     [[nodiscard]] bool may_stop_host() const;
     /// Returns false if an exception has come between a change of the value and its record.
@@ -193,6 +209,7 @@ private:
     std::uint64_t last_update_ = 0;
     std::uint64_t last_position_ = 0;  // of the latest own delta
     std::uint64_t sent_position_ = 0;
+    std::uint64_t final_position_ = 0;  // covers the whole value, once the node departs
     int changes_on_stack_ = 0;
     bool is_intact_ = true;
 

@@ -109,6 +109,8 @@ public:
 
     /// Takes the boot number, so that no two starts use the same ballot.
     void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
+    /// See `host::wait_until_ready`. The node has a stored view, and has recovered its vote.
+    [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
     /// As core/protocol.hpp asks.
     expected<void, error> restore(persist_token token, const snapshot& stored);
     expected<void, error> replay(persist_token token, const record& stored) {

@@ -162,8 +162,9 @@ template <class Key, replicated_value Value>
 expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
     for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-    const auto on_verdict = [map = map_](const std::string& name, bool is_up) {
-        map->call([&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up, now); });
+    const auto on_verdict = [map = map_](const std::string& name, membership::member_state state) {
+        map->call(
+            [&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up(state), now); });
     };
     const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
     if (!members.has_value()) return unexpected(members.error());

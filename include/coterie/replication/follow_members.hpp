@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <coterie/core/expected.hpp>
@@ -35,18 +34,23 @@ template <class State>
                                                         membership::swim_options options = {}) {
     const std::vector<std::string> listed = replica.protocol().peers();
     options.contacts.insert(options.contacts.end(), listed.begin(), listed.end());
-    const auto on_verdict = [&replica, listed](const std::string& name, bool is_up) {
-        if (is_up) {
-            replica.add_peer(name);
-        } else if (std::ranges::find(listed, name) == listed.end()) {
-            replica.remove_peer(name);
-        }
+    const auto on_verdict = [&replica, listed](const std::string& name,
+                                               membership::member_state state) {
+        if (is_up(state)) return replica.add_peer(name);
+        if (std::ranges::find(listed, name) != listed.end()) return;
+        replica.call([&](replicator<State>& r, auto /*now*/, auto& /*out*/) {
+            if (state == membership::member_state::left) return r.retire_peer(name);
+            r.lose_peer(name);
+        });
     };
-    const auto members = detail::watch_members(node, std::move(options), on_verdict);
+    const auto members = detail::watch_members(node, options, on_verdict);
     if (!members.has_value()) return unexpected(members.error());
     // This node is among the members, which tells the replicator to expect further peers.
     for (const membership::member member : **members)
-        on_verdict(std::string(member.name()), is_up(member.state()));
+        on_verdict(std::string(member.name()), member.state());
+    // A contact that has not responded may be the only node with the data.
+    for (const std::string& name : options.contacts)
+        if (!(*members)->find(name).has_value()) on_verdict(name, membership::member_state::dead);
     return {};
 }
 

@@ -129,6 +129,21 @@ public:
         for (held_range& r : ranges_)
             for (range_peer& p : r.peers) p.request = request::waiting;
     }
+    /// Requests comparisons with the peers for which `responds(name)` is true, until each range is complete here and on
+    /// a majority of its replicas. Returns: a peer that is awaited, if possible a silent one, or an empty text.
+    std::string request_quorum(const auto& responds) {
+        std::string name;
+        for (held_range& r : ranges_) {
+            const auto others = std::ranges::count_if(r.peers, &range_peer::was_complete);
+            if (r.is_complete && 2 * static_cast<std::size_t>(others) >= r.peers.size()) continue;
+            for (range_peer& p : r.peers) {
+                if (p.was_complete && p.compared.has_value()) continue;
+                if (name.empty() || !responds(p.name)) name = p.name;
+                if (responds(p.name) && p.request == request::none) p.request = request::waiting;
+            }
+        }
+        return name;
+    }
     /// Keeps the requests for a node that does not answer, also those in flight. Call it before `failed`.
     void postpone(const std::string& node) {
         for (held_range& r : ranges_)

@@ -176,6 +176,20 @@ public:
         requests_.run_on(host);
         copies_.run_on(host);
     }
+    /// See `stop_progress`. Requests finish and the store is synced. A node that leaves also hands off the keys that it
+    /// holds for others.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out) {
+        std::string awaited = copies_.sync_for_stop(stop.stage == stop_stage::departing, out);
+        if (stop.stage == stop_stage::finishing)
+            return requests_.has_requests_in_flight() ? "requests are in flight" : "";
+        if (!stop.is_leaving || !awaited.empty()) return awaited;
+        const auto is_reachable = [this](const auto& node) { return requests_.is_reachable(node); };
+        return integrity_.guard([&] { return copies_.hand_off_all(is_reachable, now); });
+    }
+    /// See `host::wait_until_ready`. The node has its ranges, its store works, and a quorum for each key responds.
+    std::string why_not_ready(steady_time since, steady_time now, output& out) {
+        return integrity_.guard([&] { return copies_.why_not_ready(since, now, out); });
+    }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out) {
         requests_.start(now, out);

@@ -27,6 +27,9 @@ using ring_call =
 
 class change_call : public ring_call {
 public:
+    // A change may take hours, and goes on without its caller.
+    static constexpr bool ends_at_stop = true;
+
     explicit change_call(placement::hash_ring next) : next_(std::move(next)) {}
 
     std::optional<result> poll(auto& manager, steady_time now, auto& /*out*/) {

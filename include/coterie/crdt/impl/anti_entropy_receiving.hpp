@@ -16,11 +16,10 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
-expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
-                                                                        const message& m,
-                                                                        steady_time now,
-                                                                        output& out) {
-    peer* const sender = find(from);
+expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive_from(peer* sender,
+                                                                             const message& m,
+                                                                             steady_time now,
+                                                                             output& out) {
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
     if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
     if (m.delta.has_value()) {

@@ -9,6 +9,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
+#include <coterie/membership/member_state.hpp>
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>
@@ -17,7 +18,7 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-/// Calls `on_verdict(name, is_up)` when a member comes or goes. It shares the `swim` or `split_brain_resolver` that the
+/// Calls `on_verdict(name, state)` when a member comes or goes. It shares the `swim` or `split_brain_resolver` that the
 /// host runs as "members", or else adds a `swim` with these options. Returns: the members, for the life of the host.
 template <class OnVerdict>
 expected<const membership::member_list*, host_error> watch_members(host& node,
@@ -26,10 +27,10 @@ expected<const membership::member_list*, host_error> watch_members(host& node,
     constexpr std::string_view name = "members";
     const auto on_gossip = [on_verdict](const membership::swim_event& e) {
         using kind = membership::swim_event_kind;
-        const bool is_back = e.what == kind::joined || e.what == kind::restarted;
-        const bool is_gone =
-            e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
-        if (is_back || is_gone) on_verdict(e.member, is_back);
+        using state = membership::member_state;
+        if (e.what == kind::joined || e.what == kind::restarted) on_verdict(e.member, state::alive);
+        if (e.what == kind::failed) on_verdict(e.member, state::dead);
+        if (e.what == kind::left || e.what == kind::removed) on_verdict(e.member, state::left);
     };
     if (node.runs<membership::split_brain_resolver>(name)) {
         auto& resolver = *node.find<membership::split_brain_resolver>(name);

@@ -66,6 +66,7 @@ public:
     /// Sends an own delta to all peers. Returns: the number that a peer confirms when it has it.
     std::uint64_t publish(shared delta, steady_time now) {
         enqueue(std::move(delta), {}, now);
+        ++version_;
         return exchange_.next_;
     }
     /// Relays all that a peer may lack, without waiting for the reports.
@@ -73,11 +74,32 @@ public:
 
     void add_peer(const std::string& name) {
         exchange_.add_peer(name);
-        links_.try_emplace(name, link{.next_held = end_of_held()});
+        links_.try_emplace(name, link{.next_held = end_of_held(), .is_vouched_for = is_complete_});
+        absent_.erase(name);
     }
     void remove_peer(const std::string& name) {
         exchange_.remove_peer(name);
         links_.erase(name);
+        absent_.erase(name);
+        std::erase_if(leavers_, [&name](const peer& p) { return p.at == name; });
+    }
+    /// Removes a peer, and remembers that it may have updates or lack some.
+    void lose_peer(const std::string& name) {
+        if (name == name_) return;
+        note_versions();
+        const auto former = links_.extract(name);
+        if (absent_.size() < most_former_peers)
+            absent_.try_emplace(name, former.empty() ? 0 : former.mapped().version);
+        exchange_.remove_peer(name);
+    }
+    /// Removes a peer, but still takes its deltas, which its farewell may have overtaken.
+    void retire_peer(const std::string& name) {
+        const peer* const known = exchange_.find(name);
+        peer leaver = known != nullptr ? *known : peer{.at = name, .state_from = 1};
+        leaver.outgoing.reset();
+        remove_peer(name);
+        leavers_.push_back(std::move(leaver));
+        if (leavers_.size() > most_former_peers) leavers_.pop_front();
     }
     [[nodiscard]] bool has_peer(const std::string& name) const { return links_.contains(name); }
     [[nodiscard]] std::vector<std::string> peers() const {
@@ -109,6 +131,19 @@ public:
         return numbers;
     }
 
+    /// Returns whether some node has confirmed this number, even if it is no peer any more.
+    [[nodiscard]] bool was_confirmed(std::uint64_t number) const noexcept {
+        return most_confirmed_ > 0 && most_confirmed_ >= number;
+    }
+    /// Takes no more deltas, and sends all that a peer may lack. Returns: the number that covers the whole state.
+    std::uint64_t depart(steady_time now, output& out);
+    /// Returns a known node that stays and may lack a part of the state, or an empty text.
+    [[nodiscard]] std::string find_lagging() const;
+    /// Returns a node whose state this one needs to have the cluster's data, or an empty text.
+    std::string find_awaited();
+    /// Asks the peers whether they have the cluster's data, if an absent node is awaited.
+    void ask_if_complete(steady_time now, output& out);
+
     expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
                                               steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -124,10 +159,16 @@ private:
     using exchange = anti_entropy<shared, std::string>;
     using peer = typename exchange::peer;
 
+    /// Nodes may come and go for years.
+    static constexpr std::size_t most_former_peers = 64;
+
     struct link {
         std::uint64_t next_held = 0;  // The peer needs no held delta before this position.
         std::optional<progress_report> report = std::nullopt;  // its latest
         bool has_sent_state = false;
+        bool is_vouched_for = false;  // This node was complete before it sent its state there.
+        bool vouches = false;
+        std::uint64_t version = 0;  // the last that the peer had in full, or at which it departed
     };
     struct held_delta {
         shared delta;
@@ -167,6 +208,15 @@ private:
     static void send_report(const std::string& to, const progress_report& report, output& out) {
         out.messages.push_back({.to = to, .message = {.report = report}, .via = channel::stream});
     }
+    void send_notice(const std::string& to, notice what, output& out) const {
+        progress_report report = progress();
+        report.confirmed[report.session] = static_cast<std::uint64_t>(what);
+        send_report(to, report, out);
+    }
+    void note_versions();
+    expected<void, anti_entropy_errc> take_exchange(peer& sender,
+                                                    const typename exchange::message& m,
+                                                    steady_time now, output& out);
     void pass_messages(output& out);
 
     std::string name_;
@@ -179,31 +229,70 @@ private:
     progress_report reported_;
     steady_time review_at_ = steady_time::max();  // when to relay and to report
     std::uint64_t relayed_ = 0;
+
+    std::uint64_t version_ = 1;  // counts the changes of the state
+    std::uint64_t most_confirmed_ = 0;
+    std::map<std::string, std::uint64_t>
+        absent_;  // known nodes that are no peers, and their versions
+    std::deque<peer> leavers_;
+    steady_time ask_at_ = steady_time::min();
+    bool is_complete_ = false;
+    bool is_departing_ = false;
 };
 
 template <delta_lattice State>
 expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
                                                              const message& m, steady_time now,
                                                              output& out) {
-    const peer* const sender = exchange_.find(from);
-    if (sender == nullptr) return exchange_.refuse(anti_entropy_errc::unknown_peer);
-    if (m.report.has_value()) take_report(links_[from], *m.report);
+    const bool is_delta = m.exchange.has_value() &&
+                          (m.exchange->delta.has_value() ||
+                           (m.exchange->part.has_value() && !m.exchange->part->is_acknowledgement));
+    // Otherwise two nodes that leave at once could hand over to each other.
+    if (is_delta && is_departing_) return {};
+    peer* const sender = exchange_.find(from);
+    if (sender == nullptr) {
+        const auto leaver = std::ranges::find(leavers_, from, &peer::at);
+        if (!is_delta || leaver == leavers_.end())
+            return exchange_.refuse(anti_entropy_errc::unknown_peer);
+        return take_exchange(*leaver, *m.exchange, now, out);
+    }
+    link& known = links_[from];
+    if (m.report.has_value()) {
+        take_report(known, *m.report);
+        if (find_awaited().empty() && known.is_vouched_for &&
+            m.report->tells(notice::asks_if_complete))
+            send_notice(from, notice::is_complete, out);
+    }
     if (m.is_request()) send_report(from, progress(), out);
     if (!m.exchange.has_value()) return {};
 
     const bool lacked_state = sender->lacks_state();
-    const auto taken = exchange_.receive(from, *m.exchange, now, exchanged_);
+    const std::optional<std::uint64_t> session = sender->session;
+    const auto taken = take_exchange(*sender, *m.exchange, now, out);
+    most_confirmed_ = std::max(most_confirmed_, confirmed_by(*sender));
+    if (session.has_value() && session != sender->session) {
+        known.version = 0;
+        known.is_vouched_for = is_complete_;
+    }
+    // A node that has just started waits for this report, to know that it has caught up.
+    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
+    return taken;
+}
+
+template <delta_lattice State>
+expected<void, anti_entropy_errc> delta_mesh<State>::take_exchange(
+    peer& sender, const typename exchange::message& m, steady_time now, output& out) {
+    const auto taken = exchange_.receive_from(&sender, m, now, exchanged_);
     for (auto& change : exchanged_.events) {
+        ++version_;
         held_.push_back({.delta = change.event.delta,
-                         .sender = from,
-                         .session = m.exchange->session,
-                         .up_to = sender->received,
+                         .sender = sender.at,
+                         .session = m.session,
+                         .up_to = sender.received,
                          .relay_at = saturating_add(now, relay_delay_)});
         out.events.push_back(std::move(change.event.delta));
     }
     pass_messages(out);
-    // A node that has just started waits for this report, to know that it has caught up.
-    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
     review_at_ = std::min(review_at_, exchange_.after_interval(now));
     return taken;
 }
@@ -211,7 +300,10 @@ expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& 
 template <delta_lattice State>
 void delta_mesh<State>::take_report(link& from, const progress_report& report) const {
     const auto own = report.confirmed.find(exchange_.session_);
-    if (own != report.confirmed.end() && own->second > 0) from.has_sent_state = true;
+    const bool is_state_here = own != report.confirmed.end() && own->second > 0;
+    if (is_state_here) from.has_sent_state = true;
+    if (is_state_here && report.tells(notice::is_complete)) from.vouches = true;
+    if (report.tells(notice::departs)) from.version = version_;
     from.report = report;
 }
 
@@ -319,6 +411,56 @@ void delta_mesh<State>::pass_messages(output& out) {
         out.messages.push_back(
             {.to = std::move(m.to), .message = {.exchange = std::move(m.message)}, .via = m.via});
     exchanged_.clear();
+}
+
+template <delta_lattice State>
+std::uint64_t delta_mesh<State>::depart(steady_time now, output& out) {
+    is_departing_ = true;
+    relay_all(now);
+    note_versions();
+    for (const peer& p : exchange_.peers_) send_notice(p.at, notice::departs, out);
+    // Only a peer that has not begun to depart acknowledges this empty delta.
+    enqueue({}, {}, now);
+    return exchange_.next_;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::note_versions() {
+    for (const peer& p : exchange_.peers_) {
+        link& known = links_[p.at];
+        if (!p.is_behind(exchange_.next_) && known.next_held == end_of_held())
+            known.version = version_;
+    }
+}
+
+template <delta_lattice State>
+std::string delta_mesh<State>::find_lagging() const {
+    for (const auto& [name, version] : absent_)
+        if (version < version_) return name;
+    for (const auto& [name, known] : links_)
+        if (known.version < version_) return name;
+    return {};
+}
+
+// The peers may all be as new as this node. So an absent node is awaited too, unless a peer vouches for its own state.
+template <delta_lattice State>
+std::string delta_mesh<State>::find_awaited() {
+    if (is_complete_) return {};
+    bool is_vouched = false;
+    for (const auto& [name, known] : links_) {
+        if (!known.has_sent_state) return name;
+        is_vouched = is_vouched || known.vouches;
+    }
+    if (!is_vouched && !absent_.empty()) return absent_.begin()->first;
+    is_complete_ = !links_.empty();
+    return {};
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::ask_if_complete(steady_time now, output& out) {
+    if (absent_.empty() || now < ask_at_) return;
+    ask_at_ = exchange_.after_interval(now);
+    for (const peer& p : exchange_.peers_) send_notice(p.at, notice::asks_if_complete, out);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -17,6 +17,13 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
+/// What a report may tell about its writer, as the number of the writer's own session. 0.3.0 never reads that entry.
+enum class notice : std::uint8_t {
+    asks_if_complete = 1,
+    is_complete,  // The writer had the cluster's data when it met the receiver.
+    departs,      // The writer takes no more deltas, and its value will be gone.
+};
+
 /// Tells how far each peer of a writer has acknowledged the writer's deltas.
 ///
 /// Peers are named by their sessions, since a peer that has restarted may have lost what it had acknowledged.
@@ -25,6 +32,11 @@ struct progress_report {
     std::uint64_t nodes = 0;    // a hash of the names of the writer and its peers
     /// Each peer has all deltas before this number. It is 0 while the peer lacks the writer's whole state.
     std::map<std::uint64_t, std::uint64_t> confirmed;
+
+    [[nodiscard]] bool tells(notice what) const {
+        const auto own = confirmed.find(session);
+        return own != confirmed.end() && own->second == static_cast<std::uint64_t>(what);
+    }
 
     friend bool operator==(const progress_report&, const progress_report&) = default;
 };

@@ -25,6 +25,7 @@ public:
     constexpr void insert(const token_filter& other) noexcept {
         for (std::size_t i = 0; i < size; ++i) words_[i] |= other.words_[i];
     }
+    [[nodiscard]] constexpr bool empty() const noexcept { return words_ == decltype(words_){}; }
     constexpr void clear() noexcept { words_.fill(0); }
 
 private:

@@ -1,26 +1,32 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// How `basic_replica` is constructed, keeps its timers and reports its status.
+// How `basic_replica` is constructed, keeps its timers, reports its status and its readiness, and stops.
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/placement/node.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/detail/leaderless/life_number.hpp>
+#include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
+#include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
@@ -125,6 +131,125 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
     for (const comparison& c : comparisons_)
         if (c.request != 0) add(c.due);
     return first;
+}
+
+// --- details: stopping -------------------------------------------------------------------------------
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::sync_for_stop(bool is_last_stage, output& out) {
+    // Under load, the store would never be synced if the replica went on taking writes.
+    is_closed_ = is_last_stage;
+    if (!is_closed_) return {};
+    is_copying_paused_ = true;
+    if (!unsynced_keys_.empty()) begin_sync(out);
+    return is_syncing_ || !syncing_keys_.empty() ? "the store has not synced all writes" : "";
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_reachable,
+                                                              steady_time now) {
+    const placement::hash_ring& ring = view_.now();
+    if (next_redirect_ == steady_time::min()) {
+        for (const placement::node& n : ring.nodes()) reach(n.name, now);
+        if (has_keys_of_others()) verify_now(now);
+    }
+    // The live replicas take the hints for a dead one, which gets the keys from them by anti-entropy.
+    const auto redirect = [&](const std::string& node, const auto& key) {
+        if (is_reachable(node) || is_ours(key.first)) return false;
+        bool is_redirected = false;
+        for (const placement::node_index n : ring.replicas(key.first)) {
+            const std::string& name = ring.nodes()[n].name;
+            if (is_reachable(name))
+                is_redirected |= hints_.add(name, key, {}, options_.max_hint_bytes, now);
+        }
+        return is_redirected;
+    };
+    if (now >= next_redirect_) {
+        next_redirect_ = now + poll_interval;
+        if (compares()) hints_.remove_if(redirect);
+    }
+
+    if (has_keys_of_others()) return "keys for other nodes are not handed off";
+    const bool is_one_enough = options_.least_w == 1 || ring.replicas(0).size() == 1;
+    const bool may_have_keys = compares() ? items_.status().items > 0 : ranges_.size() > 0;
+    if (is_one_enough && may_have_keys && ring.nodes().size() > 1)
+        return "this node may have the only replica of a write: remove it from the ring first";
+    return {};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::has_keys_of_others() const {
+    if (!compares() || !is_indexed_) return counts_.passes == 0 || hints_.nodes() > 0;
+    bool is_found = false;
+    const auto check_first_from = [&](std::uint64_t token) {
+        items_.items().for_each({.token = token, .hash = 0},
+                                {.token = last_token, .hash = last_token},
+                                [&](const auto& at, const auto& /*item*/) {
+                                    is_found = is_found || !is_replica(identity_.name, at.token);
+                                    return false;
+                                });
+    };
+    check_first_from(0);
+    for (const held_range& r : ranges_.all()) check_first_from(r.last + 1);
+    return is_found;
+}
+
+// --- details: readiness ------------------------------------------------------------------------------
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
+                                                               output& out) {
+    if (may_have_old_view()) return "waits for the current view of the ring";
+    if (compares() && !is_mark_judged_) return "has not read its store yet";
+    if (probed_at_ < since || now >= probed_at_ + poll_interval) probe_replicas(since, now, out);
+    if (errors_overcome_ < disk_errors()) return "the store is full or has failed";
+
+    const auto responds = [&](const std::string& name) {
+        return responded_at_.contains(name) && responded_at_.at(name) >= since;
+    };
+    if (ranges_.size() > 0 && !responds(identity_.name)) return "waits for its store";
+    const placement::hash_ring& ring = view_.now();
+    std::uint64_t token = 0;
+    do {
+        const auto replicas = ring.replicas(token);
+        std::size_t silent = 0;
+        for (const placement::node_index n : replicas)
+            if (!responds(ring.nodes()[n].name) && 2 * ++silent >= replicas.size())
+                return "waits for a quorum: no response from " + ring.nodes()[n].name;
+        token = ring.same_until(token) + 1;
+    } while (token != 0);
+
+    // A change of the ring resets the comparisons, and must not make all nodes unready at once.
+    const bool is_serving = was_ready_ && std::ranges::all_of(ranges_.all(), [](const auto& r) {
+                                return r.is_complete || r.is_new;
+                            });
+    if (!compares() || is_serving) return {};
+    const std::string awaited = ranges_.request_quorum(responds);
+    was_ready_ = awaited.empty() && ranges_.size() > 0;
+    if (awaited.empty()) return {};
+    if (ranges_.waiting() > 0) next_comparison_ = now;
+    return "waits to compare its ranges with " + awaited;
+}
+
+/// A probe is a fetch without a number. It passes through the store, and every release responds to it.
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::probe_replicas(steady_time since, steady_time now,
+                                                         output& out) {
+    probed_at_ = now;
+    const auto probe = [&](const std::string& name) {
+        if (responded_at_.try_emplace(name, steady_time::min()).first->second < since)
+            answer(name, message::replica_request, fetch_request{{0}}, out);
+    };
+    probe(identity_.name);
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != identity_.name) probe(n.name);
+
+    // A node that is not ready may get no further write, which would show that its disk works again.
+    if (errors_overcome_ == disk_errors() || is_syncing_) return;
+    errors_before_probe_ = disk_errors();
+    if (compares()) tell_ready(out);
+    ask({.action = store_action::set_mark, .token = marked_}, {.what = purpose::other}, out);
+    begin_sync(out);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

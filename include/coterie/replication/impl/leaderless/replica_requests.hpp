@@ -82,7 +82,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
     if (may_have_old_view()) return refusal::wrong_ring;
-    if (waiting_.size() >= options_.max_waiting) return refusal::overloaded;
+    if (is_closed_ || waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr
                                 ? write->answers.durable
@@ -139,6 +139,8 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
         return;
     }
     if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
+        if (m.request == message::replica_request && responded_at_.contains(from))
+            responded_at_[from] = m.ring <= view_.number() ? now : steady_time::min();
         on_fetched(m, *f, from, now, out);
         return;
     }

@@ -73,6 +73,8 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
             break;
         case purpose::write:
             if (result.is_refused) return refuse(t.from, t.request, refusal::clock_ahead, out);
+            // The last sync of a stopping node may be over.
+            if (is_closed_) return refuse(t.from, t.request, refusal::store_failed, out);
             if (!t.hinted_for.empty() && t.hinted_for != identity_.name &&
                 !hints_.add(t.hinted_for, t.key, {.bytes = t.bytes}, options_.max_hint_bytes, now))
                 return refuse(t.from, t.request, refusal::overloaded, out);
@@ -160,6 +162,7 @@ void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> resu
     }
     unsynced_.erase(unsynced_.begin(), end);
     if (result.has_value()) syncing_keys_.clear();
+    errors_overcome_ = errors_before_probe_;
     is_syncing_ = false;
     if (!unsynced_.empty())
         begin_sync(out);

@@ -28,6 +28,7 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     // What is under way begins anew. Little of it is lost: what has been copied does not differ any more.
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
+    responded_at_.clear();
     adopt_view();
     release_tokens();
     blocked_.retry_all();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// How a `replicator` recovers, starts, and exchanges messages. replication/replicator.hpp includes this header.
+// How a `replicator` recovers, starts, exchanges messages, and stops. replication/replicator.hpp includes this header.
 
 #include <algorithm>
 #include <cstdint>
@@ -117,6 +117,7 @@ void replicator<State>::tick(steady_time now, output& out) {
 template <crdt::delta_lattice State>
 bool replicator<State>::may_stop_host() const {
     if (batch_.has_value() || sent_position_ < last_position_) return false;
+    if (final_position_ > 0 && mesh_.was_confirmed(last_position_)) return true;
     const std::vector<std::uint64_t> confirmed = mesh_.confirmed();
     return log_.has_value() || confirmed.empty() || confirmed.front() >= last_position_;
 }
@@ -164,6 +165,37 @@ replicator_status replicator<State>::status() const noexcept {
             .relayed = mesh_.relayed(),
             .snapshots = log_.has_value() ? log_->snapshots() : 0,
             .exchange = mesh_.status()};
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::continue_stop(const stop_progress& stop, steady_time now,
+                                             output& out) {
+    catch_up_by(now);
+    if (batch_.has_value()) return "updates are not stored yet";
+    if (stop.stage == stop_stage::finishing) return {};
+    const bool keeps_value = log_.has_value() && !stop.is_leaving;
+    if (keeps_value && (last_update_ == 0 || mesh_.was_confirmed(last_position_))) return {};
+    if (!keeps_value && final_position_ == 0) {
+        final_position_ = mesh_.depart(now, from_mesh_);
+        pass_messages(out);
+    }
+    if (mesh_.was_confirmed(std::max(final_position_, last_position_)) || state() == State())
+        return {};
+
+    // No peer takes over when a whole cluster stops. Then it is enough that no known node lacks anything.
+    const std::string lagging = mesh_.find_lagging();
+    if (!lagging.empty()) return "no peer has taken over, and " + lagging + " may lack updates";
+    const bool is_last_node = !stop.is_leaving && peers().empty();
+    return is_last_node || mesh_.was_confirmed(last_position_) ? "" : "no peer has all updates";
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::why_not_ready(steady_time /*since*/, steady_time now, output& out) {
+    const std::string awaited = mesh_.find_awaited();
+    if (awaited.empty()) return {};
+    mesh_.ask_if_complete(now, from_mesh_);
+    pass_messages(out);
+    return "waits for the state of " + awaited;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

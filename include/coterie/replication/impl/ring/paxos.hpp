@@ -220,4 +220,13 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
     store(out);
 }
 
+inline std::string ring_manager::why_not_ready(steady_time /*since*/, steady_time /*now*/,
+                                               output& /*out*/) const {
+    if (!is_recovering_) return is_confirmed_ ? "" : "the view is not durable yet";
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != name_ && !recovered_from_.contains(n.name))
+            return "waits for the view and the vote of " + n.name;
+    return "no other node has confirmed the first ring: a new cluster needs is_new_cluster";
+}
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

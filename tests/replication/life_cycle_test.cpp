@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: BSL-1.0
+//
+// What the map, the replicator and anti_entropy hand over when their host stops, and when they are ready.
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/crdt/anti_entropy.hpp>
+#include <coterie/crdt/g_counter.hpp>
+#include <coterie/membership/swim.hpp>
+#include <coterie/replication/follow_members.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
+
+#include "replication/clustered_world.hpp"
+#include "replication/replicator_cluster.hpp"
+#include "support/catch.hpp"
+
+namespace {
+
+using namespace coterie;
+using std::chrono::milliseconds;
+using std::chrono::minutes;
+using std::chrono::seconds;
+using test::add_item;
+using test::clustered_world;
+using test::shop_cluster;
+using node_ids = std::vector<trace::node_id>;
+
+/// Stops nodes at once. Returns: what they have left behind. A stop that succeeds must be quick.
+std::string stop(sim::world& world, const node_ids& nodes, bool is_leaving = false) {
+    const steady_time began = world.now();
+    std::size_t stopped = 0;
+    std::string left_behind;
+    for (const trace::node_id id : nodes) {
+        host* const node = world.program<sim::host>(id);
+        const auto done = [&, node](bool /*is_clean*/) {
+            ++stopped;
+            left_behind += node->left_behind();
+        };
+        if (is_leaving) {
+            node->leave(seconds(5), done);
+        } else {
+            node->stop(seconds(5), done);
+        }
+    }
+    REQUIRE(world.run_until([&] { return stopped == nodes.size(); }, seconds(6)));
+    if (left_behind.empty()) CHECK(world.now() - began < milliseconds(500));
+    for (const trace::node_id id : nodes) world.crash(id);
+    return left_behind;
+}
+
+std::string leave(sim::world& world, const node_ids& nodes) { return stop(world, nodes, true); }
+
+/// Returns "ready", or why a node is not.
+std::string readiness(sim::world& world, trace::node_id id, seconds timeout = seconds(20)) {
+    std::string text;
+    world.run_for(milliseconds(1));
+    world.program<sim::host>(id)->wait_until_ready(
+        timeout, [&](const auto& result) { text = result ? "ready" : result.error().reason; });
+    REQUIRE(world.run_until([&] { return !text.empty(); }, 2 * timeout));
+    return text;
+}
+
+#define CHECK_ENDS(text, end) CHECK_THAT(text, Catch::Matchers::EndsWith(end))
+
+struct swim_shops : shop_cluster {
+    explicit swim_shops(bool is_durable = true) : shop_cluster(0, {.is_durable = is_durable}) {
+        on_start = [this](trace::node_id, host& node, replica& value) {
+            REQUIRE(replication::follow_members(node, value, {.contacts = contacts}));
+        };
+        for (int i = 0; i < 3; ++i) add_node();
+        settle();
+    }
+
+    std::vector<std::string> contacts{"n0", "n1", "n2"};
+};
+
+}  // namespace
+
+TEST_CASE("a whole map stops quickly, and keeps the writes that asked for no sync") {
+    const bool is_leaving = GENERATE(false, true);
+    const bool is_at_once = GENERATE(false, true);
+    clustered_world c({"a", "b", "c"});
+    c["a"].map().write("key", "value", seconds(1), [](const auto& result) { CHECK(result); });
+    c.world.run_for(milliseconds(50));
+    if (is_at_once) CHECK(stop(c.world, {0, 1, 2}, is_leaving) == "");
+    for (trace::node_id id = 0; id < 3 && !is_at_once; ++id)
+        CHECK(stop(c.world, {id}, is_leaving) == "");
+
+    for (const char* name : {"a", "b", "c"}) {
+        c.start(name);
+        c.world.run_for(seconds(1));
+        CHECK(c.store_of(name).keys == 1);
+        c.crash(name);
+    }
+}
+
+TEST_CASE("a leaving map node gives its hints to the live replicas, or reports them") {
+    clustered_world c({"a", "b", "c", "d"});
+    c.crash("d");
+    c.world.run_for(minutes(1));
+    c.write_all("a");
+    REQUIRE(c.store_of("a").hint_bytes > 0);
+    SECTION("connected") { CHECK(leave(c.world, {0}) == ""); }
+    SECTION("cut off") {
+        c.isolate({"a"});
+        CHECK_ENDS(leave(c.world, {0}), "keys for other nodes are not handed off");
+    }
+}
+
+TEST_CASE("the only replica of a key leaves only after its removal from the ring") {
+    clustered_world c({"a", "b", "c"}, 1);
+    c.write_all("a");
+    CHECK_ENDS(leave(c.world, {2}), "remove it from the ring first");
+    c.start("c");
+    REQUIRE(c.change("a", {"a", "b"}));
+    c.world.run_for(milliseconds(50));
+    CHECK(leave(c.world, {2}) == "");
+    CHECK(c.read_all("a") == clustered_world::key_count);
+    CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("a map node is ready with its ranges, a working store and a quorum") {
+    clustered_world c({"a", "b", "c"});
+    c.write_all("a");
+    CHECK(readiness(c.world, 0, seconds(1)) == "ready");
+    SECTION("a quorum") {
+        c.crash("b");
+        CHECK(readiness(c.world, 0, seconds(1)) == "ready");
+        c.crash("c");
+        CHECK_ENDS(readiness(c.world, 0), "no response from b");
+    }
+    SECTION("a new disk") {
+        c.crash("b");
+        c.wipe("a");
+        c.start("a");
+        CHECK_ENDS(readiness(c.world, 0), "the vote of b");
+        c["a"].accept_loss("b");
+        CHECK(readiness(c.world, 0) == "ready");
+        CHECK(c.store_of("a").keys == clustered_world::key_count);
+    }
+    SECTION("a full disk") {
+        auto& disk = c.world.at(0).disk();
+        const auto working = disk.profile();
+        disk.set_profile({.capacity = 0});
+        c.write_all("b");
+        CHECK_ENDS(readiness(c.world, 0), "the store is full or has failed");
+        disk.set_profile(working);
+        CHECK(readiness(c.world, 0) == "ready");
+    }
+}
+
+TEST_CASE("a whole cluster of replicators stops quickly") {
+    const bool is_durable = GENERATE(false, true);
+    const bool is_leaving = GENERATE(false, true);
+    const bool is_at_once = GENERATE(false, true);
+    CAPTURE(is_durable, is_leaving, is_at_once);
+    const auto check = [&](shop_cluster&& c) {
+        for (trace::node_id id = 0; id < 3; ++id) c.update(id, add_item(static_cast<int>(id)), 3);
+        if (is_at_once) CHECK(stop(c.world, {0, 1, 2}, is_leaving) == "");
+        for (trace::node_id id = 0; id < 3 && !is_at_once; ++id)
+            CHECK(stop(c.world, {id}, is_leaving) == "");
+    };
+    check(shop_cluster(3, {.is_durable = is_durable}));
+    check(swim_shops(is_durable));
+}
+
+TEST_CASE("peers take the last update of a replicator that has left SWIM") {
+    swim_shops c(GENERATE(false, true));
+    auto& members = *c.world.program<sim::host>(0)->find<membership::swim>("members");
+    members.call([](auto& swim, steady_time now, auto& out) { swim.leave(now, out); });
+    c.settle();
+    c.update(0, add_item(1));
+    CHECK(stop(c.world, {0}) == "");
+    c.settle();
+    CHECK(c.state(1).items.contains(1));
+}
+
+TEST_CASE("replicators do not leave with updates that the remaining node lacks") {
+    swim_shops c;
+    c.world.partition({{2}});
+    c.world.run_for(minutes(1));
+    c.update(0, add_item(1), 2);
+    SECTION("two at once") { CHECK_ENDS(leave(c.world, {0, 1}), "n2 may lack updates"); }
+    SECTION("in turn, and again after a restart") {
+        CHECK(leave(c.world, {0}) == "");
+        CHECK_ENDS(leave(c.world, {1}), "n2 may lack updates");
+        c.world.restart(1);
+        c.settle();
+        CHECK_ENDS(leave(c.world, {1}), "may lack updates");
+    }
+    c.world.heal();
+    c.world.restart(1);
+    c.settle();
+    CHECK(leave(c.world, {1}) == "");
+    CHECK(c.state(2).items.contains(1));
+}
+
+TEST_CASE("new replicators do not make each other ready") {
+    swim_shops c;
+    c.update(0, add_item(1), 3);
+    c.contacts = {"n0", "n1", "n3", "n4"};
+    c.add_node();
+    c.add_node();
+    c.world.partition({{3, 4}});
+    c.settle();
+    c.update(4, add_item(2), 2);
+    CHECK(readiness(c.world, 3, minutes(3)) == "value: waits for the state of n0");
+    SECTION("a ready peer stands in for a dead contact") {
+        c.world.crash(0);
+        c.world.heal();
+        CHECK(readiness(c.world, 3, minutes(3)) == "ready");
+        CHECK(c.state(3).items.contains(1));
+    }
+    SECTION("the operator gives up on the contacts") {
+        c.at(3).remove_peer("n0");
+        c.at(3).remove_peer("n1");
+        CHECK(readiness(c.world, 3) == "ready");
+    }
+}
+
+TEST_CASE("a hosted anti_entropy waits for its peer") {
+    using exchange = crdt::anti_entropy<crdt::g_counter<>, std::string>;
+    const bool is_leaving = GENERATE(false, true);
+    const bool is_cut_off = GENERATE(false, true);
+    sim::world world(1);
+    sim::host_network net(world);
+    for (const char* name : {"a", "b"}) {
+        net.add(name, [](host& node) {
+            REQUIRE(node.add("count", exchange(node.boot(), {node.name() == "a" ? "b" : "a"})));
+        });
+    }
+    if (is_cut_off) world.partition({{0}});
+    CHECK(readiness(world, 0) == (is_cut_off ? "count: waits for the state of b" : "ready"));
+
+    world.program<sim::host>(0)->find<exchange>("count")->call([](auto& e, steady_time now, auto&) {
+        REQUIRE(e.update(now, [&](auto& count) { return count.increment(e.own_id(1)); }));
+    });
+    CHECK(stop(world, {0}, is_leaving).empty() != is_cut_off);
+}
