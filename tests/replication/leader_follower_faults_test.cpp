@@ -108,11 +108,97 @@ TEST_CASE("a leader that has lost its disk neither overwrites nor continues the 
     const auto epoch = GENERATE(1U, 2U);
     auto c = three_with({"x", "y"});
     c.lose_disk("a");
+    c.restart("c");
     REQUIRE(c.lead("a", epoch).has_value());
     write(c, "a", {"p", "q", "r"});
     CHECK(c.acknowledged("a") == 0);
     CHECK(c.state("b") == strings{"x", "y"});
     CHECK(c["b"].position().index == 3);
+    CHECK(c["c"].log() == c["b"].log());
+}
+
+TEST_CASE("two empty nodes found no cluster while a member has not responded") {
+    auto c = three_with({"x"});
+    c.crash("c");
+    c.lose_disk("a");
+    c.lose_disk("b");
+    for (const unsigned epoch : {2U, 3U}) {
+        REQUIRE(c.fail_over(epoch, {"a", "b"}) == "a");
+        write(c, "a", {"p"});
+        CHECK(c.acknowledged("a") == 0);
+        CHECK(c["a"].status().awaited == "c");
+    }
+    c.restart("a");
+    c.start("c");
+    REQUIRE(c.fail_over(4, {"a", "b", "c"}) == "c");
+    write(c, "c", {"y"});
+    CHECK(c.state("a") == strings{"x", "y"});
+}
+
+TEST_CASE("drop founds a cluster without a member, which counts once it has come") {
+    leader_follower_cluster c({"a", "b", "c"});
+    c.set_host({.max_record = 1'000});
+    c.restart("a");
+    c.crash("c");
+    REQUIRE(c.lead("a", 1).has_value());
+    write(c, "a", strings(3, std::string(600, 'x')));
+    REQUIRE(c.call("a", [](auto& n, steady_time now, auto& out) { return n.drop("c", now, out); }));
+    c.settle();
+    CHECK(c.acknowledged("a") == 4);
+    c.crash("b");
+    c.start("c");
+    write(c, "a", {"y"});
+    CHECK(c.acknowledged("a") == 5);
+    CHECK(c.faults().empty());
+}
+
+TEST_CASE("a follower that gets no tag does not confirm that the cluster is new") {
+    auto c = three_with({"x"});
+    c.set_host({});
+    c.lose_disk("a");
+    for (const char* name : {"b", "c"}) c.restart(name);
+    REQUIRE(c.lead("a", 2).has_value());
+    for (int step = 0; step < 3; ++step) {
+        for (; !c.mail().empty(); c.mail().pop_front()) c.deliver(in_version_1(c.mail().front()));
+        c.wait(seconds(1));
+        c.tick();
+    }
+    CHECK(c["a"].committed() == 0);
+    CHECK(c["b"].position() == replication::log_position{1, 2});
+}
+
+TEST_CASE("a failover that has counted an emptied node commits nothing, and loses nothing") {
+    auto c = three_with({"x"});
+    c.isolate("c");
+    write(c, "a", {"y"});
+    c.heal();
+    c.isolate("a");
+    c.lose_disk("b");
+    REQUIRE(c.fail_over(2, {"b", "c"}) == "c");
+    write(c, "c", {"p"});
+    CHECK(c["c"].status().awaited == "a");
+    c.heal();
+    c.run(seconds(3));
+    CHECK(c.acknowledged("c") == 0);
+    CHECK(c.events("c", kind::other_cluster).size() == 1);
+    REQUIRE(c.fail_over(3, {"a"}) == "a");
+    c.run(seconds(3));
+    for (const char* name : {"a", "b", "c"}) CHECK(c.state(name) == strings{"x", "y"});
+}
+
+TEST_CASE("two emptied followers do not confirm a replaced leader to each other") {
+    leader_follower_cluster c({"a", "b", "c", "d", "e"}, {.acknowledging_followers = 2});
+    REQUIRE(c.lead("a", 1).has_value());
+    write(c, "a", {"x"});
+    c.isolate("d");
+    REQUIRE(c.fail_over(2, {"d", "b", "c"}) == "d");
+    c.crash("c");
+    c.lose_disk("b");
+    c.run(seconds(1));
+    c.lose_disk("c");
+    write(c, "a", {"lost"});
+    CHECK(c.acknowledged("a") == 2);
+    CHECK(c["a"].status().awaited == "d");
 }
 
 TEST_CASE("a leader from a backup cannot lead in the same epoch again") {
@@ -177,6 +263,7 @@ TEST_CASE("version 2 of log shipping has the documented bytes") {
 TEST_CASE("a follower stores a tag that comes after the first entry of its epoch") {
     leader_follower_cluster c({"a", "b"});
     REQUIRE(c.lead("a", 1).has_value());
+    while (c.mail().front().what.entries.empty()) c.deliver_next();
     c.mail().front() = in_version_1(c.mail().front());
     c.run(seconds(1));
     c.restart("b");

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replication/leader_follower_cluster.hpp"
+#include "replication/leader_follower_operators.hpp"
 #include "replication/shipping_storm.hpp"
 #include "support/catch.hpp"
 #include "support/mutants.hpp"
@@ -62,6 +63,19 @@ TEST_CASE("each mistake in log shipping is found by its seed, and by nothing but
         CHECK(run_storm(p.seed, nullptr).empty());
         CHECK_FALSE(run_storm(p.seed, p.name).empty());
     }
+}
+
+TEST_CASE("drawn actions of operators find the mistakes in founding and stopping") {
+    const mutant mistake =
+        GENERATE(as<mutant>(), "empty_nodes_found_cluster", "restarted_node_yields",
+                 "stop_does_not_ship", "only_copy_not_reported");
+    CAPTURE(mistake);
+    std::uint64_t seed = 1;
+    const auto loses_write = [&] { return operated_shipping(seed).run().starts_with("lost"); };
+    while (seed <= 100 && !with_mutant(mistake, loses_write)) ++seed;
+    CAPTURE(seed);
+    CHECK(seed <= 100);
+    CHECK_FALSE(loses_write());
 }
 
 // In a minute: what is needed after a change of the protocol.

@@ -62,7 +62,10 @@ public:
         const std::size_t n = c_.members().size();
         // An asynchronous cluster also has outsides that ask too few. It then loses entries, and must still end in one state.
         asks_enough_ = options_.mode != shipping_mode::asynchronous || one_in(2);
-        if (swarm_ != nullptr) draw_swarm();
+        if (swarm_ != nullptr)
+            draw_swarm();
+        else
+            found_cluster();
         c_.set_keeps_applied(asks_enough_);
         if (options_.mode == shipping_mode::semi_synchronous)
             least_asked_ = n - options_.acknowledging_followers;
@@ -123,6 +126,13 @@ private:
         options_.kept_bytes = one_in(2) ? 0 : 200;
         options_.snapshot_part_bytes = 40;
         return options_;
+    }
+    // Founding needs all nodes, and under faults it would take most of a run. Only a swarm begins with empty disks.
+    void found_cluster() {
+        if (options_.mode == shipping_mode::asynchronous) return;
+        CHECK(c_.lead("a", ++epoch_).has_value());
+        c_.settle();
+        for (const std::string& name : c_.members()) c_.restart(name);
     }
     void draw_swarm() {
         const std::size_t n = c_.members().size();
@@ -439,12 +449,21 @@ private:
                 crash(leader_);
                 c_.start(leader_);
             }
-            if (has_leader()) break;
+            // A leader without a log cannot found a cluster if a member that was not asked has one.
+            if (has_leader() && c_[leader_].position().index > 0) break;
             begin_election();
             end_election();
             c_.run(seconds(5));
         }
         if (!has_leader()) return c_.fault("nobody leads");
+        // A cluster that was founded without a member does not overwrite the log that this one had begun.
+        for (const std::string& name : c_.members()) {
+            const std::uint64_t first = c_[name].log().epoch_at(1);
+            const bool keeps_log = first != 0 && options_.mode != shipping_mode::asynchronous;
+            if (!keeps_log || first == c_[leader_].log().epoch_at(1)) continue;
+            change_disk(name, {});
+            c_.set_writing(name, true);
+        }
         for (const std::string& name : c_.members())
             if (!in_sync_.contains(name) || options_.mode != shipping_mode::synchronous)
                 change_sync(name);

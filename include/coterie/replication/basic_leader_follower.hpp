@@ -60,6 +60,7 @@ public:
     // What the outside tells.
 
     /// Makes this node the leader. It sends its log to all `members()`, and all of them count until you call `drop`.
+    /// With an empty log it first waits until all have responded that they have none, unless the mode is asynchronous.
     /// Requires: no other node ever leads in this epoch, and the choice follows "Choosing a leader". Errors: outdated;
     /// taken, if the epoch has a leader, or this node has led in it before; no_state; behind.
     result<void> lead(std::uint64_t epoch, steady_time now, output& out);
@@ -70,7 +71,7 @@ public:
                         output& out);
     /// Stops waiting for a follower before entries are acknowledged. The follower still gets the log. First make sure
     /// that nobody chooses it to lead. Errors: not_leader, unknown_node; other_mode, because a semi-synchronous leader
-    /// never waits for a certain follower.
+    /// waits for a certain follower only while it founds the cluster.
     result<void> drop(std::string_view node, steady_time now, output& out);
     /// Counts a dropped follower or a new node again, once it responds that it has all acknowledged entries. Then the
     /// event `in_sync` comes, and the node may be chosen to lead. A new node joins `members()` on all nodes. Count it
@@ -87,7 +88,7 @@ public:
 
     /// Appends a command to the log. Later the event `acknowledged` or `unknown` tells what has become of it. Appends
     /// on one output become one record and one message to each follower. Returns: the index of the entry. Errors:
-    /// not_leader, busy, too_large.
+    /// not_leader, also during a graceful stop; busy; too_large.
     result<std::uint64_t> append(std::span<const std::byte> command, steady_time now, output& out);
     /// Calls `f(index, std::span<const std::byte> command)` for each entry that can be applied and was not, in order.
     /// Indexes have gaps where epochs begin. `f` must not call this object. Its result is ignored: each entry counts as
@@ -124,8 +125,10 @@ public:
     [[nodiscard]] const std::vector<std::string>& members() const noexcept {
         return planned_.has_value() ? planned_->names : current_members();
     }
-    /// Returns how far the log goes. To choose a leader, ask after the event `joined`.
+    /// Returns how far the log goes. To choose a leader, ask after the event `joined`. The entries of a leader that
+    /// still founds its cluster do not count.
     [[nodiscard]] log_position position() const noexcept {
+        if (is_founding_) return {};
         return {log_.epoch_at(log_.last()), log_.last()};
     }
     /// Returns the last entry that can be applied, and the last one that was.
@@ -155,6 +158,10 @@ public:
         // Its new process may load what the last one could not.
         if (follower* const f = find(peer)) f->backoff = {};
     }
+    /// Ships a leader's log during `host::stop` and `host::leave`. See `stop_progress`.
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// Returns what `host::wait_until_ready` waits for, or an empty text.
+    std::string why_not_ready(steady_time since, steady_time now, output& out) const;
     /// See `member_protocol`.
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
@@ -198,7 +205,7 @@ private:
         std::uint64_t members_at = 0;     // Later responses confirm that it has the members.
         std::uint64_t ignored_until = 0;  // responses up to here may be from an earlier disk
         std::uint64_t matched_at = 0;     // the last one sent when `matched` was raised
-        std::uint64_t answered = 0;       // the last one that it has responded to
+        std::uint64_t answered = 0;       // the last one that it has accepted
         std::uint64_t state_from = 0;     // the first entry after which a state helps it
         std::uint64_t part_of = 0;        // the state that is sent; 0: none
         std::uint64_t catch_up_from = 0;  // the entry after that state, until it has caught up
@@ -267,6 +274,9 @@ private:
     bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
     void take_reverted(follower& f, output& out);
     void resolve_doubts();
+    void found_cluster(steady_time now, output& out);
+    [[nodiscard]] std::string awaited_follower() const;
+    [[nodiscard]] bool has_only_copy(bool with_earlier_epochs) const noexcept;
 
     // Entries: a leader's part.
     void send_entries(follower& f, steady_time now, output& out);
@@ -333,9 +343,13 @@ private:
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     steady_time untagged_from_{};  // when its messages are accepted without one
     std::optional<steady_time> warned_at_{};
+    std::optional<steady_time> stop_began_{};
     // NOLINTEND(readability-redundant-member-init)
     std::uint64_t commit_ = 0;
     std::uint64_t leader_commit_ = 0;  // The leader's last message had this commit index.
+    steady_time leader_heard_at_ = steady_time::min();
+    bool may_have_only_copy_ = false;  // It has not shipped its entries, or a leader lacks them.
+    bool stops_as_leader_ = false;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
     bool is_unreadable_ = false;  // This node's own snapshot could not be loaded.
@@ -344,7 +358,8 @@ private:
     arriving_state arriving_;
 
     // Of a leader.
-    std::uint64_t begin_ = 0;  // the entry that has begun its epoch
+    bool is_founding_ = false;  // Its entries stay in memory: see found_cluster.
+    std::uint64_t begin_ = 0;   // the entry that has begun its epoch
     std::uint64_t durable_ = 0;
     std::vector<write> writes_;
     std::vector<follower> followers_;

@@ -30,7 +30,7 @@ enum class leader_follower_errc : std::uint8_t {
     no_state,
     /// The leader sends nothing to a node of this name. To do: correct the name, or call `admit` first.
     unknown_node,
-    /// Only the synchronous mode has this call. To do: leave it out.
+    /// Only a synchronous leader, or one that founds a cluster, has this call. To do: leave it out.
     other_mode,
     /// A message comes from another cluster. To do: correct the addresses or `cluster`, or empty the wrong node's disk.
     other_cluster,
@@ -84,7 +84,7 @@ struct leader_follower_event {
         in_sync,          ///< `node` counts from now on: it has everything that was acknowledged
         /// `node` and this node exchange no entries: they belong to different clusters, or the leader lacks committed ones.
         other_cluster,
-        log_reverted,  ///< `node` has lost entries that it had on disk; do not choose it before `in_sync`
+        log_reverted,  ///< `node` has lost entries, or has no log; do not choose it before `in_sync`
         undeliverable,  ///< an entry or a state to or from `node` is above a limit: raise that limit
         snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff
     };
@@ -133,6 +133,8 @@ struct leader_follower_status {
     /// Bytes that have arrived of a leader's snapshot, until it is installed; 0 if none arrives.
     std::uint64_t snapshot_received = 0;
     std::uint64_t snapshot_size = 0;  ///< the size of that snapshot
+    /// A member that must respond before this leader relies on nodes without a log; empty if there is none.
+    std::string awaited{};  // NOLINT(readability-redundant-member-init): or g++ warns
 
     /// Appends name=value for each; of followers their lag. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const {
@@ -152,6 +154,7 @@ struct leader_follower_status {
                         (f.is_other_cluster ? ":other_cluster" : "") +
                         (f.needs_state ? ":needs_state" : "");
             append_field(out, "lag", lags);
+            if (!awaited.empty()) append_field(out, "awaited", awaited);
             std::string sent;
             for (const shipping_status& f : followers)
                 if (f.snapshot_received != 0)

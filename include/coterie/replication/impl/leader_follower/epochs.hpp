@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/start_number.hpp>
@@ -35,6 +36,7 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     epoch_ = epoch;
     leader_ = identity_.name;
     is_leader_ = true;
+    is_founding_ = log_.last() == 0 && options_.mode != shipping_mode::asynchronous;
     state_asked_at_.reset();
     tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
     sequence_ = doubted_at_ = 0;
@@ -55,7 +57,9 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     for (follower& f : followers_) {
         send_members(f, out);
         send_entries(f, now, out);
+        if (is_founding_ && !f.lacks_members) send_heartbeat(f, out);
     }
+    found_cluster(now, out);
     return {};
 }
 
@@ -96,6 +100,7 @@ void basic_leader_follower<M>::tell_joined(output& out) const {
 template <class M>
 void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     is_leader_ = false;
+    may_have_only_copy_ = has_only_copy(may_have_only_copy_);
     followers_.clear();
     writes_.clear();
     leaving_ = {};
@@ -103,16 +108,20 @@ void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     const std::uint64_t first = std::max(commit_, begin_) + 1;
     if (first <= log_.last())
         tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
+    if (std::exchange(is_founding_, false)) discard_after(0, out);
 }
 
 template <class M>
-auto basic_leader_follower<M>::drop(std::string_view node, steady_time /*now*/, output& out)
+auto basic_leader_follower<M>::drop(std::string_view node, steady_time now, output& out)
     -> result<void> {
     if (!is_leader_) return no(error::not_leader);
-    if (options_.mode != shipping_mode::synchronous) return no(error::other_mode);
+    const bool needs_all = options_.mode == shipping_mode::synchronous;
+    if (!needs_all && !is_founding_) return no(error::other_mode);
     follower* const f = find(node);
     if (f == nullptr) return no(error::unknown_node);
-    f->counts = f->is_admitted = false;
+    f->counts = false;
+    f->is_admitted = !needs_all;
+    found_cluster(now, out);
     advance(out);
     return {};
 }

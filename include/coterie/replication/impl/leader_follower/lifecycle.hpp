@@ -4,7 +4,9 @@
 // How `basic_leader_follower` takes the calls of its host, and validates messages.
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -132,6 +134,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
         leader_ = from;
         tag_ = m.tag;
         sequence_ = m.sequence;
+        if (m.kind == shipping_kind::append) leader_heard_at_ = now;
         take_members(m.members, out);
         return m.kind == shipping_kind::append ? take_append(from, m, out)
                                                : take_state(from, m, out);
@@ -143,8 +146,6 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
     f->heard_at = now;
     if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
-    f->answered = m.tag != 0 ? std::max(f->answered, m.sequence) : sequence_;
-    resolve_doubts();
     confirm_members(*f, m, out);
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
@@ -175,6 +176,62 @@ std::optional<steady_time> basic_leader_follower<M>::next_deadline() const noexc
     return is_leader_ ? std::optional(heartbeat_at_) : std::nullopt;
 }
 
+// Whether a leader has entries that may be acknowledged, and that no follower is known to have.
+template <class M>
+bool basic_leader_follower<M>::has_only_copy(bool with_earlier_epochs) const noexcept {
+    std::uint64_t shipped = 0;
+    for (const follower& f : followers_) shipped = std::max(shipped, f.matched);
+    const bool is_asynchronous = options_.mode == shipping_mode::asynchronous;
+    if ((with_earlier_epochs || is_asynchronous) && shipped + 1 < begin_) return true;
+    return (is_asynchronous ? log_.last() : commit_) > std::max(shipped, begin_);
+}
+
+template <class M>
+std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, steady_time now,
+                                                    output& /*out*/) {
+    if (!stop_began_.has_value()) stop_began_ = now;
+    if (!followers_.empty()) stops_as_leader_ = true;
+    const auto waits_for = [&](steady_time heard_at) {
+        return stop.stage != stop_stage::departing &&
+               now < saturating_add(heard_at, options_.answer_timeout);
+    };
+    for (const follower& f : followers_) {
+        const bool lags = is_founding_ ? f.answered == 0 : f.matched < log_.last();
+        if (lags && waits_for(f.heard_at)) return f.name + " lacks entries";
+    }
+    const bool is_only_copy = is_leader_ ? has_only_copy(stop.is_leaving) : may_have_only_copy_;
+    if (is_only_copy && (stop.is_leaving || stops_as_leader_))
+        return "no peer is known to have the log up to entry " + std::to_string(log_.last());
+    // If all nodes stop at once, the leader needs its followers for a moment longer.
+    const bool lingers = !is_leader_ && now < *stop_began_ + std::chrono::milliseconds(100);
+    return lingers && waits_for(leader_heard_at_) ? "the leader may have entries in flight" : "";
+}
+
+template <class M>
+std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_time /*now*/,
+                                                    output& /*out*/) const {
+    if (leader_.empty()) return "no leader is known";
+    if (is_founding_) return awaited_follower() + " has not confirmed that the cluster is new";
+    if (!is_leader_ && leader_heard_at_ < since) return "the leader " + leader_ + " is silent";
+    if (is_leader_ && options_.mode != shipping_mode::asynchronous) {
+        std::size_t responding = 0;
+        std::string missing;
+        for (const follower& f : followers_) {
+            const bool responds = f.heard_at >= since && f.matched >= begin_;
+            if (f.counts && responds) ++responding;
+            if (f.counts && !responds) missing += "; waiting for " + f.name;
+        }
+        const bool needs_all = options_.mode == shipping_mode::synchronous;
+        if (needs_all ? !missing.empty() : responding < options_.acknowledging_followers)
+            return "too few followers acknowledge" + missing;
+    }
+    // A new leader knows what is committed only after it has committed an entry of its own.
+    if (log_.epoch_at(commit_) != epoch_ || (!is_leader_ && commit_ < leader_commit_))
+        return "waiting for the committed entries of the leader " + leader_;
+    if (is_state_lost_ || arriving_.is_own) return "the state is not loaded";
+    return applied_ < commit_ ? "committed entries are not applied" : "";
+}
+
 template <class M>
 leader_follower_status basic_leader_follower<M>::status() const {
     leader_follower_status s{.is_leader = is_leader_,
@@ -193,7 +250,8 @@ leader_follower_status basic_leader_follower<M>::status() const {
                              .unreadable_snapshots = unreadable_snapshots_,
                              .needs_state = is_state_lost_ || arriving_.is_own,
                              .snapshot_received = arriving_.is_own ? 0 : arriving_.bytes.size(),
-                             .snapshot_size = arriving_.size};
+                             .snapshot_size = arriving_.size,
+                             .awaited = awaited_follower()};
     for (const follower& f : followers_)
         s.followers.push_back({.node = f.name,
                                .counts = f.counts,

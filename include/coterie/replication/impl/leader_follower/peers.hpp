@@ -25,6 +25,7 @@ template <class M>
 bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     if (m.cluster != identity_.cluster || m.kind == shipping_kind::other_cluster) return true;
     if (m.kind != shipping_kind::append && m.kind != shipping_kind::state) return false;
+    if (is_founding_) return false;
     const auto differs = [this](const epoch_start& start) {
         const std::uint64_t own = log_.tag_of(start.epoch);
         return own != 0 && start.tag != 0 && own != start.tag;
@@ -33,19 +34,19 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     for (const epoch_start& start : m.entries.starts())
         if (differs(start)) return true;
     if (lacks_committed(m)) return true;
-    // The logs may share no epoch. Unless the mode is asynchronous, every later leader has the first committed entry.
-    // An earlier leader may lack it, but then it has committed nothing.
+    // The logs may share no epoch. Unless the mode is asynchronous, a cluster has only one first entry (see
+    // found_cluster). An earlier leader may lack it, but then it has committed nothing.
     const std::uint64_t first = log_.epoch_at(1);
-    return options_.mode != shipping_mode::asynchronous && commit_ > 0 && m.origin.index == 1 &&
-           first != 0 && first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
+    return options_.mode != shipping_mode::asynchronous && m.origin.index == 1 && first != 0 &&
+           first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
 }
 
-// A synchronous leader that lacks a committed entry was promoted while it was dropped or not in sync. It acknowledges
-// nothing without this node, so a refusal keeps the entry until the operator has chosen again. Its heartbeats do not
-// show where the logs differ, so the refusal holds for its whole epoch.
+// A leader that lacks a committed entry was promoted while it was dropped or not in sync. A refusal keeps the entry
+// until the operator has chosen again. Its heartbeats do not show where the logs differ, so the refusal holds for its
+// whole epoch.
 template <class M>
 bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept {
-    if (options_.mode != shipping_mode::synchronous || m.epoch < epoch_) return false;
+    if (options_.mode == shipping_mode::asynchronous || m.epoch < epoch_) return false;
     if (m.tag != 0 && m.tag == refused_tag_) return true;
     for (const epoch_start& start : m.entries.starts()) {
         const std::uint64_t own = log_.epoch_at(start.index);
@@ -58,6 +59,7 @@ template <class M>
 void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
                                          output& out) {
     if (m.tag != 0 && lacks_committed(m)) refused_tag_ = m.tag;
+    if (m.origin.tag != 0 && m.cluster == identity_.cluster) may_have_only_copy_ = true;
     // Version 1 has no `other_cluster`, but any response shows the leader this node's `cluster`.
     if (m.origin.tag != 0)
         send(from, shipping_kind::other_cluster, out).tag = m.tag;
@@ -67,8 +69,8 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
         if (m.tag != tag_) return;
-        // A synchronous follower may have responded to a heartbeat before it saw that this node lacks entries.
-        if (options_.mode == shipping_mode::synchronous && f->matched < begin_) f->matched = 0;
+        // A follower may have responded to a heartbeat before it saw that this node lacks entries.
+        if (f->matched < begin_) f->matched = 0;
         if (f->matched > 0) take_reverted(*f, out);
         f->is_probed = f->is_asked = true;
     }
@@ -87,7 +89,9 @@ bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const messa
         untagged_epoch_ = m.epoch;
         untagged_from_ = saturating_add(now, std::chrono::seconds(1));
     }
-    if (now >= untagged_from_) return false;
+    // A leader that founds a cluster would take any other response for that of a node without a log.
+    const bool may_found = m.entries.last() == 0 && m.index == 0 && m.epoch >= epoch_;
+    if (now >= untagged_from_ && !may_found) return false;
     message& response = send(from, shipping_kind::state_answer, out);
     response.epoch = m.epoch;
     response.tag = response.sequence = 0;
@@ -95,6 +99,31 @@ bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const messa
 }
 
 // --- details: disks that have lost entries ---------------------------------------------------------
+
+// Suppose that a and b have acknowledged entries, and c has none yet. Then a loses its disk, and leads again. With c
+// it would begin a second history, whose position might even win the next failover. So a leader with an empty log
+// neither stores nor sends entries until all members have accepted it, which no node with a log does.
+template <class M>
+void basic_leader_follower<M>::found_cluster(steady_time now, output& out) {
+    if (!is_founding_ || !awaited_follower().empty()) return;
+    is_founding_ = false;
+    // Together, the entries may be too large for one record.
+    const epoch_log waiting = std::exchange(log_, {});
+    for (std::uint64_t before = 0; before < waiting.last(); ++before) {
+        log_.add(waiting, before, before + 1);
+        write_entries(before, out);
+    }
+    epoch_token_ = last_token_;
+    for (follower& f : followers_) send_entries(f, now, out);
+}
+
+template <class M>
+std::string basic_leader_follower<M>::awaited_follower() const {
+    if (!is_founding_ && doubted_at_ == 0) return {};
+    for (const follower& f : followers_)
+        if (f.counts && f.answered <= doubted_at_) return f.name;
+    return {};
+}
 
 // Suppose that b and c have joined epoch 2 while a, the leader of epoch 1, was cut off. Then b loses its disk, and with
 // it the epoch. It accepts the entries of a again. If a counted b, it would acknowledge entries that the leader of
@@ -122,7 +151,8 @@ void basic_leader_follower<M>::resolve_doubts() {
         if (f.counts) ++counting;
         if (f.counts && f.answered > doubted_at_) ++confirming;
     }
-    if (confirming < std::min(counting, options_.acknowledging_followers)) return;
+    const bool has_doubts = std::ranges::any_of(followers_, &follower::is_doubted);
+    if (has_doubts && confirming < std::min(counting, options_.acknowledging_followers)) return;
     doubted_at_ = 0;
     for (follower& f : followers_)
         if (std::exchange(f.is_doubted, false)) f.is_admitted = true;

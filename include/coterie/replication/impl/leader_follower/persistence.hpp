@@ -19,6 +19,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 // Writes the epoch, and the entries after one.
 template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
+    if (is_founding_) {
+        out.records.push_back({.token = ++last_token_, .record = {.epoch = epoch_, .entries = {}}});
+        return;
+    }
     const bool is_covered = installed_token_ > durable_token_ && out.snapshot.has_value() &&
                             out.snapshot->covers == last_token_;
     const auto takes_more = [&](const record& r) {

@@ -31,7 +31,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
         ++refused_appends_;
         return no(e);
     };
-    if (!is_leader_) return refuse_it(error::not_leader);
+    if (!is_leader_ || stop_began_.has_value()) return refuse_it(error::not_leader);
     if (command.size() > options_.max_command_bytes) return refuse_it(error::too_large);
     const std::uint64_t before = log_.last();
     note_length(out);  // The log may be full since the restart, or in spite of a snapshot.
@@ -39,7 +39,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
         log_.memory(log_.base(), before) >= options_.max_log_bytes || before == max_log_number)
         return refuse_it(error::busy);
     log_.add(command);
-    write_entries(before, out);
+    if (!is_founding_) write_entries(before, out);
     for (follower& f : followers_) send_entries(f, now, out);
     if (options_.acknowledges_at_once) advance(out);
     note_length(out);
@@ -71,7 +71,7 @@ auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more,
 
 template <class M>
 void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output& out) {
-    if (f.lacks_members) return;
+    if (f.lacks_members || is_founding_) return;
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
@@ -112,7 +112,12 @@ void basic_leader_follower<M>::send_heartbeat(follower& f, output& out) {
 template <class M>
 auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_time now,
                                           output& out) -> result<void> {
-    if (m.index > log_.last()) return refuse(error::contradiction);
+    if (m.index > (is_founding_ ? 0 : log_.last())) return refuse(error::contradiction);
+    // Any other response may come from a second node whose lost disk is not noticed yet.
+    if (is_founding_ || m.index >= begin_)
+        f.answered = m.tag != 0 ? std::max(f.answered, m.sequence) : sequence_;
+    resolve_doubts();
+    found_cluster(now, out);
     if (m.index > f.matched) {
         f.matched = m.index;
         f.matched_at = sequence_;
@@ -143,6 +148,9 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
     if (equal < f.matched) {
         // A refusal that was overtaken by an acknowledgement proves nothing.
         if (m.tag != 0 && m.sequence <= f.matched_at) return {};
+        take_reverted(f, out);
+    } else if (m.index == 0 && begin_ > 1 && f.counts && !f.is_admitted) {
+        // A member without a log has lost it before this epoch, or never had one.
         take_reverted(f, out);
     }
     const bool was_asked = f.is_probed && f.next == equal + 1;
@@ -232,6 +240,7 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     if (log_.set_tag(m.epoch, m.tag)) write_entries(log_.last(), out);
     // An entry of this epoch is the leader's, and so is all before it.
     if (position().epoch == m.epoch) equal = log_.last();
+    if (equal == log_.last()) may_have_only_copy_ = false;
     commit(std::min(m.index, equal), out);
     if (!sent.empty()) note_length(out);
     answer(from, equal, out);
