@@ -184,7 +184,8 @@ public:
     /// lost nodes had are gone, and commands that they had begun may be committed. With this node as the only
     /// voter the cluster gets a new id, and refuses the old disks. Errors: unknown_member if this node is not among the voters.
     ///
-    /// It also starts a new or restored cluster without a voter that `status().awaited` names. The others keep their disks then.
+    /// It also starts a new or restored cluster without a voter that `status().awaited` names. The listed voters keep their
+    /// disks then.
     result<void> force_members(std::vector<std::string> voters, steady_time now, output& out);
 
     // Snapshots.
@@ -455,6 +456,7 @@ private:
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
         std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
+    [[nodiscard]] bool names_disk_of(const std::string& node) const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
     [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);

@@ -38,13 +38,14 @@ using counts = std::array<std::uint8_t, static_cast<std::size_t>(action::deliver
 
 /// How the network runs after the action of a coarse step. Messages that it does not deliver are lost.
 enum class network : std::uint8_t {
-    quiet,      ///< until no message is left
-    elected,    ///< until an election is won
-    one_way,    ///< as `quiet`, but nothing reaches the node that has acted
-    datagrams,  ///< as `quiet`, but the streams are down, so no entries travel
+    quiet,           ///< until no message is left
+    elected,         ///< until an election is won
+    one_way,         ///< as `quiet`, but nothing reaches the node that has acted
+    datagrams,       ///< as `quiet`, but the streams are down, so no entries travel
+    unacknowledged,  ///< as `quiet`, but the responses to appends are lost
 };
 inline constexpr std::array network_names{"until quiet", "until elected", "one way",
-                                          "without streams"};
+                                          "without streams", "without acknowledgements"};
 
 /// The cluster, and how much may happen to it.
 struct bounds {
@@ -56,9 +57,11 @@ struct bounds {
 
     std::size_t voters = 3;
     std::size_t learners = 0;
-    std::size_t spares = 0;   ///< nodes that run and are no members yet
-    bool is_founded = true;   ///< whether the search begins with `a` as leader, or with empty disks
-    bool slow_disks = false;  ///< whether a write waits for the action `sync`
+    std::size_t spares = 0;  ///< nodes that run and are no members yet
+    bool is_founded =
+        true;  ///< whether the search begins with `a` as leader, or before any election
+    bool is_restored = false;   ///< whether the voters begin with a backup, or with empty disks
+    bool slow_disks = false;    ///< whether a write waits for the action `sync`
     bool repeats_boot = false;  ///< whether all starts of all nodes have the same boot number
     int patience_of_a = 1;  ///< the election timeout of `a`, as a multiple of that of the others
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out

@@ -16,6 +16,7 @@
 
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
@@ -68,6 +69,7 @@ public:
         state s;
         for (std::size_t i = 0; i < bounds_.nodes(); ++i) {
             node n(i);
+            if (bounds_.is_restored && i < bounds_.voters) n.restore(identity_of(i, s.now));
             start(n, i, false, s.now);
             while (n.is_writing()) n.sync(s.now);
             s.nodes.push_back(std::make_shared<node>(std::move(n)));
@@ -239,14 +241,18 @@ private:
         return options;
     }
 
-    void start(node& n, std::size_t i, bool is_wiped, steady_time now) const {
+    [[nodiscard]] consensus::raft_identity identity_of(std::size_t i, steady_time now) const {
         // With the boot number 0 the operating system would draw one, and a step could not be repeated.
         const std::uint64_t boot = hash_of(i, now.time_since_epoch().count());
         consensus::raft_identity identity{.name = name_of(i),
                                           .boot = bounds_.repeats_boot ? 1 : boot};
         for (std::size_t v = 0; v < bounds_.voters && i < bounds_.voters; ++v)
             identity.first_voters.push_back(name_of(v));
-        n.start(identity, options_of(i), is_wiped, now);
+        return identity;
+    }
+
+    void start(node& n, std::size_t i, bool is_wiped, steady_time now) const {
+        n.start(identity_of(i, now), options_of(i), is_wiped, now);
     }
 
     void act(state& s, const step& e) {
@@ -301,7 +307,9 @@ private:
             if (i == 10'000) s.violation = "progress: the messages never end";
             const packet& p = *s.in_flight[i];
             if (!has(e.side, p.to) || (e.run == network::one_way && p.to == e.node) ||
-                (e.run == network::datagrams && p.via == channel::stream))
+                (e.run == network::datagrams && p.via == channel::stream) ||
+                (e.run == network::unacknowledged &&
+                 p.what.kind == consensus::raft_kind::append_answer))
                 continue;
             const bool has_led = s.nodes[p.to]->leads();
             deliver(s, p);

@@ -24,6 +24,8 @@
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>  // IWYU pragma: keep
+#include <coterie/consensus/restore.hpp>
+#include <coterie/consensus/session_table.hpp>
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
@@ -134,6 +136,18 @@ public:
         return at < entries_.size() ? &entries_[at] : nullptr;
     }
 
+    /// Gives an empty disk the snapshot that `restore_backup` writes.
+    void restore(const consensus::raft_identity& identity) {
+        using consensus::detail::restorer;
+        restorer::content backup{.summary = {.index = 1},
+                                 .state = encode(consensus::session_table<ledger::answer>())};
+        writer state(backup.state);
+        codec<ledger>::encode(state, {});
+        const replica::snapshot restored =
+            restorer::snapshot_of(backup, restorer::members_of(identity).value(), identity);
+        disk_ = {std::make_shared<write>(write{1, restored, 0})};
+        synced_ = 1;
+    }
     /// Starts the node. If it was running, it crashes first, and loses the writes that are not synced.
     void start(const consensus::raft_identity& identity,
                const consensus::replicated_options& options, bool is_wiped, steady_time now) {
@@ -316,9 +330,10 @@ private:
                                      raft().cluster_id() != 0, get().machine().order, transfer_);
         for (const consensus::follower_status& f : s.followers)
             hash = hash_of(hash, f.state, f.matched, f.silent_for >= std::chrono::seconds(1));
-        // A wiped disk differs from the old one by the number in its first record.
+        // A wiped disk differs from the old one by the number in its first write.
+        const auto disk_of = [](const auto& written) { return written.disk; };
         if (!disk_.empty())
-            hash = hash_of(hash, std::get<0>(disk_.front()->what).disk, is_writing());
+            hash = hash_of(hash, std::visit(disk_of, disk_.front()->what), is_writing());
         for (std::size_t i = std::max<std::size_t>(synced_, 1) - 1; i < disk_.size(); ++i)
             hash = hash_of(hash, disk_[i]->fingerprint);
         for (const auto& [after, p] : held_) hash = hash_of(hash, after - durable_, p->fingerprint);

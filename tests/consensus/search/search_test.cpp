@@ -43,6 +43,27 @@ std::map<std::string, plan> plans() {
         {"founding",
          {{.is_founded = false, .limits = {{timeout, 2}, {restart, 1}, {wipe, 1}}, .depth = 10},
           12}},
+        {"first start",
+         {{.is_founded = false,
+           .options = plain,
+           .coarse = {quiet, unacknowledged},
+           .limits = {{election, 2}, {submit, 1}, {heartbeat, 1}, {wipe, 1}},
+           .depth = 5},
+          5}},
+        {"restore",
+         {{.is_founded = false,
+           .is_restored = true,
+           .options = plain,
+           .coarse = {quiet, unacknowledged},
+           .limits = {{election, 2}, {submit, 1}, {heartbeat, 1}, {wipe, 1}},
+           .depth = 5},
+          5}},
+        {"restore in fine steps",
+         {{.is_founded = false,
+           .is_restored = true,
+           .limits = {{timeout, 2}, {restart, 1}, {wipe, 1}},
+           .depth = 9},
+          12}},
         {"unsynced entries",
          {{.slow_disks = true, .limits = {{timeout, 1}, {submit, 1}, {restart, 1}}, .depth = 12},
           15}},
@@ -157,6 +178,9 @@ TEST_CASE("search: finds the fault behind a reverted fix") {
     check_found("vote_ignores_log", "everything", "leader completeness");
     check_found("read_without_quorum", "everything", "linearizable reads");
     check_found("previous_not_checked", "everything", "log matching");
+    check_found("first_leader_by_majority", "first start", "log matching");
+    check_found("first_disks_bind_late", "first start", "state machine safety");
+    check_found("restored_leader_by_majority", "restore", "state machine safety");
 }
 
 TEST_CASE("search: no state within larger bounds violates a property", "[.sweep]") {

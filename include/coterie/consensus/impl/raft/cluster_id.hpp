@@ -78,8 +78,7 @@ void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, ste
         if (m.kind == raft_kind::heartbeat_answer)
             p.reads_version_2 = m.clock >= detail::version_2_bit;
         // A disk that is not in the log may change: nobody counts on it.
-        if (m.term >= term_ && m.disk != 0 && m.disk != p.disk &&
-            detail::disk_number(counted_members(), p.name) == 0 &&
+        if (m.term >= term_ && m.disk != 0 && m.disk != p.disk && !names_disk_of(p.name) &&
             std::exchange(p.disk, m.disk) != 0)
             begin_progress(peer, now);
     }

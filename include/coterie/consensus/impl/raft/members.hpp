@@ -56,6 +56,14 @@ void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
     begin_reads(now, out);
 }
 
+// The first disks bind a leader before it has applied them. The others may have elected another leader by that entry,
+// and a voter that has lost its disk since then would help this one to commit too.
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::names_disk_of(const std::string& node) const noexcept {
+    const configuration& binding = members_.disks.empty() ? latest_members() : counted_members();
+    return detail::disk_number(binding, node) != 0;
+}
+
 // Whether the log says that this node had another disk.
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::has_lost_disk() const noexcept {

@@ -59,9 +59,7 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     peer_progress& p = peers_[peer];
     // Who has lost its disk knows it as soon as it has an entry, and does not ask to be elected. So another disk of who
     // asks, or leads, only means that this node is behind.
-    if (p.disk == m.disk || is_for_followers(m.kind) ||
-        detail::disk_number(counted_members(), p.name) == 0)
-        return peer;
+    if (p.disk == m.disk || is_for_followers(m.kind) || !names_disk_of(p.name)) return peer;
     // A late response from an earlier disk says nothing about the disk that has acknowledged entries since.
     const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
     if (role_ == raft_role::leader &&

@@ -79,6 +79,8 @@ std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time no
     if (has_lost_disk()) return "this node has lost its disk; remove it and add it again";
     if (const std::vector<std::string> awaited = awaited_voters(); !awaited.empty())
         return "the first voter " + awaited.front() + " has not responded";
+    if (last_index() == 0 && !leader_.empty())
+        return "no entry has come from " + leader_ + ": this node is new, or has lost its disk";
     if (!members_.contains(identity_.name)) return "this node is not a member yet, or was removed";
     if (arriving_.is_installed) return "the stored snapshot is not loaded";
 

@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// One seed of a `replicated` ledger on simulated hosts, under the drawn actions of an operator who follows
+// docs/raft-operations.md and docs/backup.md. The oracle is the list of acknowledged commands, by their position.
+//
+//   raft_operators::tally counts;
+//   CHECK(raft_operators::first_failure(raft_operators::trouble::only_stops, 1, 10, counts).empty());
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/consensus/backup.hpp>  // IWYU pragma: keep
+#include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/raft_options.hpp>
+#include <coterie/consensus/replicated.hpp>
+#include <coterie/consensus/restore.hpp>
+#include <coterie/consensus/simulated_state.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/hosted.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/core/text.hpp>
+#include <coterie/sim/cluster_operator.hpp>
+#include <coterie/sim/fault.hpp>
+#include <coterie/sim/fault_kind.hpp>
+#include <coterie/sim/fault_script.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/nemesis.hpp>
+#include <coterie/sim/node.hpp>
+#include <coterie/sim/world.hpp>
+
+#include "consensus/stored_ledger.hpp"
+#include "support/catch.hpp"
+
+namespace coterie::test::raft_operators {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+enum class trouble : std::uint8_t {
+    /// Some kinds of action, with crashes and partitions during them.
+    any,
+    /// Partitions, restores and empty disks. Their rare orders would take hundreds of seeds of `any`.
+    restores,
+    /// Graceful stops of a minority. Each must succeed, leave no outcome unknown, and cost no election timeout.
+    only_stops,
+    /// Followers return with older copies of their disks. That is safe only while the leader stays.
+    older_copies,
+};
+
+/// What has happened in all runs so far.
+struct tally {
+    std::map<sim::fault_kind, std::uint64_t> completed;
+    std::uint64_t acknowledged = 0;
+    std::uint64_t ready = 0;
+};
+
+inline sim::nemesis_profile draw_profile(trouble kind, rng& random) {
+    sim::nemesis_profile profile{.between = milliseconds(500),
+                                 .weights = {.partition = 0,
+                                             .cut = 0,
+                                             .hold = 0,
+                                             .bad_link = 0,
+                                             .bad_links = 0,
+                                             .crash = 0,
+                                             .pause = 0,
+                                             .step = 0,
+                                             .drift = 0,
+                                             .freeze = 0,
+                                             .disk_full = 0,
+                                             .disk_slow = 0,
+                                             .disk_failing = 0},
+                                 .minority_down = false};
+    sim::fault_weights& w = profile.weights;
+    if (kind == trouble::only_stops) w.stop = w.leave = w.upgrade = w.downgrade = 1;
+    if (kind == trouble::older_copies) w.disk_revert = 1;
+    if (kind == trouble::restores) {
+        profile.between = milliseconds(250);
+        w.partition = 16;
+        w.restore = 1;
+        w.disk_empty = 2;
+    }
+    if (kind != trouble::any) return profile;
+
+    profile.minority_down = uniform_below(random, 2) == 0;
+    w.partition = 6;
+    w.crash = 2;
+    for (std::uint32_t* fault : {&w.cut, &w.hold, &w.bad_links, &w.pause, &w.disk_slow})
+        *fault = uniform_below(random, 4) == 0 ? 1 : 0;
+    for (std::uint32_t* action : {&w.stop, &w.leave, &w.upgrade, &w.downgrade, &w.disk_empty,
+                                  &w.replace, &w.scale_up, &w.scale_down, &w.restore})
+        *action = uniform_below(random, 2) == 0 ? 0 : 1U << uniform_below(random, 4);
+    return profile;
+}
+
+template <class Machine>
+class run {
+public:
+    run(trouble kind, std::uint64_t seed, tally& counts)
+        : kind_(kind), counts_(&counts), random_(seed), world_(seed) {
+        for (const std::string& name : first_voters_)
+            network_.add(name, [this](host& node) { run_node(node); });
+        sim::procedures& steps = operators_.steps;
+        steps.add_member = [this](sim::node& n, const sim::step_done& done) {
+            change(consensus::change_kind::add_voter, n, done);
+        };
+        steps.remove_member = [this](sim::node& n, const sim::step_done& done) {
+            change(consensus::change_kind::remove, n, done);
+        };
+        steps.backup = [this](sim::node& n, const sim::step_done& done) { back_up(n, done); };
+        steps.restore = [this](sim::node& n, const sim::step_done& done) { restore(n, done); };
+        steps.allows = [this](const sim::fault& f) {
+            if (!allows(f)) return false;
+            note_action(f);
+            return true;
+        };
+        if (kind == trouble::older_copies)
+            steps.repair = [](sim::node&, const sim::step_done& done) { done(); };
+        if (kind == trouble::only_stops)
+            steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
+                stop_under_load(n, is_leaving, std::move(done));
+            };
+    }
+
+    /// Runs the seed. Returns: the first violation with the script and the nodes' status, or an empty text.
+    std::string failure() {
+        const sim::nemesis_profile profile = draw_profile(kind_, random_);
+        std::vector<std::string> places = first_voters_;
+        if (profile.weights.scale_up > 0) places.emplace_back("spare");
+        sim::fault_script script = sim::draw_script(profile, places, random_);
+        // A drawn restart may come in the middle of a stop, and is a crash then.
+        if (kind_ == trouble::only_stops)
+            std::erase_if(script.faults,
+                          [](const sim::fault& f) { return f.kind == sim::fault_kind::restart; });
+        sim::run_script(world_, script);
+
+        // The last stop of the script may take its whole limit.
+        serve_for(profile.duration + operators_.steps.stop_limit);
+        for (int i = 0; i < 60 && !operators_.unfinished().empty(); ++i) serve_for(seconds(1));
+        if (!operators_.unfinished().empty()) fail("unfinished: " + operators_.unfinished());
+        check_members();
+
+        for (const sim::fault_kind action : begun_)
+            counts_->completed[action] += operators_.completed(action);
+        return failure_.empty() ? "" : failure_ + '\n' + to_string(script);
+    }
+
+private:
+    using replica = consensus::replicated<Machine>;
+    using commands = std::map<std::uint64_t, std::string>;
+    static constexpr bool is_stored = consensus::stored_machine<Machine>;
+    static constexpr seconds call_timeout{2};
+
+    void fail(const std::string& what) {
+        if (!failure_.empty()) return;
+        failure_ = what + ", at " +
+                   std::to_string(world_.now().time_since_epoch() / milliseconds(1)) + " ms\n";
+        for (const std::string& name : operators_.members())
+            if (const sim::host* node = host_of(name)) failure_ += name + ' ' + node->status_text();
+    }
+
+    // --- the nodes ---------------------------------------------------------------------------------
+
+    sim::host* host_of(const std::string& name) {
+        return world_.program<sim::host>(world_.find(name).value_or(0));
+    }
+    static hosted<replica>& ledger_on(host& node) { return *node.find<replica>("ledger"); }
+
+    std::vector<std::string> draw_voters() {
+        if (uniform_below(random_, 4) == 0) return {"a", "b", "c", "d", "e"};
+        return {"a", "b", "c"};
+    }
+    Machine open_machine([[maybe_unused]] const std::string& name) {
+        if constexpr (is_stored)
+            return {.rows = {stores_[name], random_()}};
+        else
+            return {};
+    }
+    void run_node(host& node) {
+        consensus::raft_identity identity{.name = node.name()};
+        if (!operators_.is_joiner(node.name())) identity.first_voters = first_voters_;
+        consensus::replicated_options options;
+        if (operators_.is_upgraded(node.name()))
+            options = {.raft = {.election_timeout = milliseconds(1'200),
+                                .heartbeat_interval = milliseconds(70),
+                                .leases = false,
+                                .kept_entries = 8},
+                       .snapshot_after_bytes = 2'000};
+        REQUIRE(
+            node.add("ledger", replica(identity, options, open_machine(node.name()))).has_value());
+    }
+    /// Returns the leader of the highest term, or null.
+    sim::host* leader() {
+        std::map<std::uint64_t, sim::host*> by_term{{0, nullptr}};
+        operators_.for_each_host([&](sim::host& node) {
+            const auto& log = ledger_on(node).protocol().log();
+            if (log.leader() == node.name()) by_term[log.term()] = &node;
+        });
+        return by_term.rbegin()->second;
+    }
+
+    // --- the operator ------------------------------------------------------------------------------
+
+    bool allows(const sim::fault& f) {
+        using enum sim::fault_kind;
+        const std::size_t size = operators_.members().size();
+        if (kind_ == trouble::only_stops)
+            return has_served_ && !stopped_.contains(f.node) && stopped_.size() < size / 2;
+        if (kind_ == trouble::older_copies) return has_served_ && leader() != host_of(f.node);
+        // The first election needs each first voter under its name.
+        if (f.kind == replace && !has_served_) return false;
+        return size >= 3 || (f.kind != disk_empty && f.kind != replace && f.kind != scale_down);
+    }
+    // The state store is not on the simulated disk, but must share its fate.
+    void note_action(const sim::fault& f) {
+        begun_.insert(f.kind);
+        if (kind_ == trouble::only_stops) stopped_.insert(f.node);
+        if (f.kind == sim::fault_kind::disk_empty) stores_[f.node] = {};
+        if (f.kind == sim::fault_kind::disk_copy) store_copies_[f.node] = stores_[f.node];
+        if (f.kind == sim::fault_kind::disk_revert) stores_[f.node] = store_copies_[f.node];
+    }
+    void change(consensus::change_kind what, const sim::node& n, const sim::step_done& done) {
+        if (sim::host* const node = leader())
+            ledger_on(*node).change_member(what, n.name(), call_timeout, done);
+    }
+    void back_up(const sim::node& n, const sim::step_done& done) {
+        if (n.state() != sim::node_state::up) return;
+        backup_.clear();
+        in_backup_ = acknowledged_;
+        hosted<replica>& ledger = ledger_on(*host_of(n.name()));
+        ledger.backup(call_timeout, part_writer{&ledger, &backup_, done});
+    }
+    struct part_writer {
+        hosted<replica>* ledger;
+        std::vector<std::byte>* file;
+        sim::step_done done;
+
+        void operator()(const auto& part) const {
+            if (!part.has_value()) return;
+            file->insert(file->end(), part->bytes.begin(), part->bytes.end());
+            if (part->is_last) return done();
+            ledger->continue_backup(part->number, call_timeout, *this);
+        }
+    };
+    void restore(sim::node& n, const sim::step_done& done) {
+        acknowledged_ = in_backup_;
+        has_served_ = false;
+        stores_[n.name()] = {};
+        Machine machine = open_machine(n.name());
+        std::span<const std::byte> unread = backup_;
+        const auto restored = consensus::restore_backup(
+            [&] { return std::exchange(unread, {}); },
+            {.name = n.name(), .boot = random_(), .first_voters = operators_.members()}, machine,
+            n.disk(), "records/ledger");
+        if (!restored.has_value()) fail("not restored: " + to_string(restored.error()));
+        done();
+    }
+    void stop_under_load(sim::node& n, bool is_leaving, callback<void(bool)> done) {
+        sim::host& stopping = *host_of(n.name());
+        submit(stopping);
+        world_.after({}, [this] { submit_to_all(); });
+        auto ended = [this, &n, &stopping, then = std::move(done)](bool is_clean) mutable {
+            if (!is_clean) fail("a stop has failed: " + stopping.left_behind());
+            world_.after(milliseconds(uniform_between(random_, 1, 2'000)), [this, &n] {
+                if (n.state() == sim::node_state::down) world_.restart(n.id());
+                host_of(n.name())->wait_until_ready(call_timeout, [this, &n](const auto& ready) {
+                    if (!ready.has_value())
+                        fail("not ready after a stop: " + to_string(ready.error()));
+                    stopped_.erase(n.name());
+                });
+            });
+            then(is_clean);
+        };
+        if (is_leaving) return stopping.leave(operators_.steps.stop_limit, std::move(ended));
+        stopping.stop(operators_.steps.stop_limit, std::move(ended));
+    }
+
+    // --- the clients and the oracle ----------------------------------------------------------------
+
+    [[nodiscard]] std::uint64_t last_position() const {
+        return acknowledged_.empty() ? 0 : acknowledged_.rbegin()->first;
+    }
+
+    void serve_for(std::chrono::nanoseconds time) {
+        const steady_time end = world_.now() + time;
+        while (world_.now() < end && failure_.empty()) {
+            submit_to_all();
+            operators_.for_each_host([this](host& node) {
+                if (uniform_below(random_, 8) == 0) check_ready(node);
+            });
+            world_.run_for(milliseconds(uniform_between(random_, 1, 400)));
+        }
+    }
+    void submit_to_all() {
+        operators_.for_each_host([this](host& node) {
+            if (!stopped_.contains(node.name())) submit(node);
+        });
+    }
+    void submit(host& node) {
+        const std::string value = std::to_string(++submitted_);
+        const auto take = [this, value, before = last_position(), was_serving = has_served_,
+                           began = world_.now()](const auto& position) {
+            if (kind_ == trouble::only_stops && was_serving) {
+                if (!position.has_value() && position.error().is_indeterminate)
+                    fail("an outcome is unknown: " + to_string(position.error()));
+                if (world_.now() - began >= consensus::raft_options().election_timeout)
+                    fail("a command has waited for an election timeout");
+            }
+            if (!position.has_value()) return;
+            if (*position <= before || !acknowledged_.emplace(*position, "key=" + value).second)
+                fail("lost: position " + std::to_string(*position) + " is used again");
+            has_served_ = true;
+            ++counts_->acknowledged;
+        };
+        ledger_on(node).submit({"key", value}, call_timeout, take);
+    }
+    void check_ready(host& node) {
+        node.wait_until_ready(
+            milliseconds(300), [this, &node, before = last_position()](const auto& ready) {
+                if (!ready.has_value()) return;
+                ++counts_->ready;
+                if (ledger_on(node).protocol().machine().count < before)
+                    fail("lost: " + node.name() + " is ready without an acknowledged command");
+            });
+    }
+    /// Each member must take a command, count as a voter, and have each acknowledged command exactly once.
+    void check_members() {
+        if (!failure_.empty()) return;
+        std::size_t waiting = operators_.members().size();
+        operators_.for_each_host([&](host& node) {
+            ledger_on(node).submit({"last", node.name()}, seconds(30), [&](const auto& position) {
+                if (!position.has_value()) fail("no progress: " + to_string(position.error()));
+                --waiting;
+            });
+        });
+        if (!world_.run_until([&] { return waiting == 0; }, seconds(31))) fail("a member is down");
+        world_.run_for(call_timeout + seconds(1));
+        operators_.for_each_host([this](host& node) {
+            const replica& r = ledger_on(node).protocol();
+            if (!r.log().members().counts(node.name()) ||
+                !std::ranges::is_permutation(r.log().members().voters, operators_.members()))
+                fail(node.name() + " has other voters");
+            check_rows(r.machine());
+        });
+    }
+    void check_rows(const Machine& machine) {
+        commands applied;
+        std::set<std::string> distinct;
+        for (std::uint64_t i = 1; i <= machine.count; ++i) {
+            const std::string key = '#' + std::to_string(i);
+            if constexpr (is_stored)
+                applied[i] = machine.rows.get(key).value_or("");
+            else
+                applied[i] = machine.rows.at(key);
+            if (!distinct.insert(applied[i]).second) fail("applied twice: " + applied[i]);
+        }
+        if (!std::ranges::includes(applied, acknowledged_))
+            fail("lost: a member lacks an acknowledged command");
+    }
+
+    trouble kind_;
+    tally* counts_;
+    rng random_;
+    std::vector<std::string> first_voters_ = draw_voters();
+    std::string failure_;
+
+    std::uint64_t submitted_ = 0;
+    commands acknowledged_;
+    bool has_served_ = false;  // since the first start or the last restore
+    std::vector<std::byte> backup_;
+    commands in_backup_;
+    std::set<std::string> stopped_;  // with `only_stops`, until they are ready again
+    std::set<sim::fault_kind> begun_;
+
+    std::map<std::string, consensus::simulated_state::disk> stores_;
+    std::map<std::string, consensus::simulated_state::disk> store_copies_;
+    sim::world world_;
+    sim::host_network network_{world_};
+    sim::cluster_operator operators_{world_, first_voters_};
+};
+
+/// Runs `count` seeds from `first` on. Returns: the first failure and its seed, or an empty text.
+template <class Machine = memory_ledger>
+std::string first_failure(trouble kind, std::uint64_t first, std::uint64_t count, tally& counts) {
+    for (std::uint64_t seed = first; seed < first + count; ++seed)
+        if (const std::string failure = run<Machine>(kind, seed, counts).failure();
+            !failure.empty())
+            return "seed " + std::to_string(seed) + ": " + failure;
+    return {};
+}
+
+}  // namespace coterie::test::raft_operators

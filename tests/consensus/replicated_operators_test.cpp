@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// `replicated` under the actions of an operator (operators_run.hpp). COTERIE_FIRST_SEED and COTERIE_TEST_SEEDS choose
+// the seeds of the sweep.
+
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+
+#include <coterie/consensus/simulated_state.hpp>
+#include <coterie/sim/fault_kind.hpp>
+
+#include "consensus/operators_run.hpp"
+#include "consensus/stored_ledger.hpp"
+#include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
+
+namespace coterie::test::raft_operators {
+
+namespace {
+
+template <class Machine>
+void check_trouble(trouble kind, std::uint64_t first, std::uint64_t seeds,
+                   std::initializer_list<sim::fault_kind> actions) {
+    CAPTURE(kind, consensus::stored_machine<Machine>);
+    tally counts;
+    const std::string failure = first_failure<Machine>(kind, first, seeds, counts);
+    if (!failure.empty()) FAIL(failure);
+    CHECK(counts.acknowledged > 100 * seeds);
+    CHECK(counts.ready > 10 * seeds);
+    for (const sim::fault_kind action : actions) {
+        CAPTURE(action);
+        CHECK(counts.completed[action] > seeds / 10);
+    }
+}
+
+template <class Machine>
+void check_all_trouble(std::uint64_t first, std::uint64_t seeds) {
+    using enum sim::fault_kind;
+    check_trouble<Machine>(
+        trouble::any, first, seeds,
+        {stop, leave, upgrade, downgrade, disk_empty, replace, scale_up, scale_down, restore});
+    check_trouble<Machine>(trouble::only_stops, first, 1 + seeds / 4,
+                           {stop, leave, upgrade, downgrade});
+    check_trouble<Machine>(trouble::restores, first, 1 + seeds / 4, {restore, disk_empty});
+    check_trouble<Machine>(trouble::older_copies, first, 1 + seeds / 20, {disk_revert});
+}
+
+}  // namespace
+
+TEST_CASE("operators lose no acknowledged command", "[slow]") {
+    check_all_trouble<memory_ledger>(1, 30);
+    check_all_trouble<stored_ledger<consensus::simulated_state>>(31, 15);
+}
+
+TEST_CASE("operators lose no acknowledged command in 2,000 seeds", "[.sweep]") {
+    check_all_trouble<memory_ledger>(first_seed(), seeds_or(2'000));
+    check_all_trouble<stored_ledger<consensus::simulated_state>>(first_seed(), seeds_or(500));
+}
+
+}  // namespace coterie::test::raft_operators
