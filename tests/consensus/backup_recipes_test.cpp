@@ -3,7 +3,13 @@
 // The recipes of docs/backup.md, step by step and under writes. backup_test.cpp and verify_test.cpp have those that
 // differ for a state on disk.
 
+#include <chrono>
 #include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <ios>
+#include <iterator>
+#include <span>
 #include <string>
 
 #include <coterie/consensus/backup.hpp>
@@ -17,6 +23,7 @@
 
 #include "consensus/operated_cluster.hpp"
 #include "support/catch.hpp"
+#include "support/data.hpp"
 #include "support/operated_hosts.hpp"
 
 namespace coterie::test {
@@ -49,6 +56,28 @@ void restore_voter(sim::disk& files, operated_cluster& c, const std::string& nam
         consensus::restore_backup(consensus::read_backup_file(files, backup_path), c.settings[name],
                                   machine, c.disk_of(name), "records/log");
     REQUIRE(restored.has_value());
+}
+
+/// Gives an empty disk a log that 0.3.0 has restored, as tests/compat/writers/restored.cpp describes.
+void copy_released_log(const std::string& folder, sim::disk& to) {
+    const auto from = project_data_dir() / "releases/2a987345/restored" / folder;
+    for (const auto& file : std::filesystem::directory_iterator(from)) {
+        std::ifstream in(file.path(), std::ios::binary);
+        const std::string bytes(std::istreambuf_iterator<char>(in), {});
+        const std::string path = "records/log/" + file.path().filename().string();
+        REQUIRE(to.append(path, std::as_bytes(std::span(bytes))).has_value());
+        REQUIRE(to.sync(path).has_value());
+    }
+    REQUIRE(to.sync_directory("records/log").has_value());
+}
+
+/// Checks that a node elects nobody, and names the voter that it waits for.
+void check_awaits(operated_cluster& c, const std::string& name, const std::string& late) {
+    c.world.run_for(std::chrono::seconds(10));
+    CHECK(c.log_on(name).leader().empty());
+    c.wait_until([&] { return c.log_on(name).status().awaited == node_names{late}; });
+    CHECK(c.host_of(name).status_text().find("awaited=" + late) != std::string::npos);
+    CHECK(c.why_not_ready(name, {}) == "log: the first voter " + late + " has not responded");
 }
 
 consensus::verification compare_replicas(operated_cluster& c) {
@@ -104,6 +133,58 @@ TEST_CASE("Restoring") {
 
     c.check_survives(voters);
     CHECK(c.log_on("a").cluster_id() != old_id);
+}
+
+TEST_CASE("A first voter is late") {
+    const std::string origin = GENERATE("new", "restored", "unstarted", "served");
+    CAPTURE(origin);
+    const node_names voters{"a", "b", "c"};
+    operated_cluster c;
+    sim::disk files(c.world.random("backups"));
+    c.stop_writing();
+    back_up_to(files, c, "a");
+    for (const std::string& name : voters) c.wipe(name);
+    if (origin == "new") {
+        c.acknowledged.clear();
+    } else if (origin == "restored") {
+        for (const std::string& name : voters) restore_voter(files, c, name, voters);
+    } else {
+        copy_released_log(origin + "/a", c.disk_of("a"));
+        copy_released_log(origin + "/b", c.disk_of("b"));
+        copy_released_log("unstarted/c", c.disk_of("c"));
+        c.acknowledged = origin == "served" ? written_numbers{1, 2} : written_numbers{1};
+    }
+    c.is_writing = true;
+    c.start("a");
+    c.start("b");
+    check_awaits(c, "a", "c");
+
+    SECTION("it comes") { c.start("c"); }
+    SECTION("it comes, and finds only a voter that has lost its disk") {
+        c.crash("a");
+        c.wipe("b");
+        c.settings["b"].first_voters.clear();
+        c.start("b");
+        c.start("c");
+        check_awaits(c, "c", "a");
+        c.start("a");
+    }
+    SECTION("the operator goes on without it, and adds it later") {
+        c.on("a").call([](shared_numbers& replica, auto now, auto& out) {
+            replica.with_log(now, out, [&](auto& log) {
+                CHECK(log.force_members({"a", "b"}, now, out).has_value());
+            });
+        });
+        c.wait_for_writes();
+        CHECK(c.log_on("a").members().counts("b"));
+        c.wipe("c");
+        c.settings["c"].first_voters.clear();
+        c.start("c");
+        c.change(consensus::change_kind::add_voter, "c");
+    }
+
+    c.check_survives(voters);
+    CHECK(c.log_on("a").status().awaited.empty());
 }
 
 TEST_CASE("Comparing replicas") {

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -17,25 +16,16 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/call_error.hpp>
-#include <coterie/core/fields.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/nothing.hpp>
+#include <coterie/sim/host.hpp>
 
+#include "consensus/number_set.hpp"  // IWYU pragma: export
 #include "support/catch.hpp"
 #include "support/operated_hosts.hpp"
 #include "support/seed.hpp"
 
 namespace coterie::test {
-
-struct number_set {
-    using command = std::uint64_t;
-    using answer = bool;
-    static constexpr std::string_view backup_label = "numbers";
-
-    answer apply(const command& number) { return numbers.insert(number).second; }
-
-    written_numbers numbers;
-    COTERIE_FIELDS(numbers)
-};
 
 using shared_numbers = consensus::replicated<number_set>;
 
@@ -84,6 +74,15 @@ public:
         make([&](Result result) { results.push_back(std::move(result)); });
         wait_until([&] { return !results.empty(); });
         return results.front();
+    }
+    [[nodiscard]] sim::host& host_of(const std::string& name) {
+        return *world.program<sim::host>(id_of(name));
+    }
+    /// Returns why a node is not ready within a time, or an empty text.
+    std::string why_not_ready(const std::string& name, std::chrono::milliseconds limit) {
+        const auto ready = result_of<call_result<void, nothing>>(
+            [&](auto done) { host_of(name).wait_until_ready(limit, done); });
+        return ready.has_value() ? "" : ready.error().reason;
     }
     /// Calls `change_members` on the leader, which must succeed.
     void change(const std::vector<consensus::member_change>& changes) {
