@@ -64,7 +64,7 @@ void run_in_world(std::uint64_t seed) {
     tell("e stands still", 20s);
     world.resume(e);
     tell("e goes on", 10s);
-    world.on<coterie::sim::host>(c, [&](auto&) { nodes["c"]->leave(); });
+    world.on<coterie::sim::host>(c, [](coterie::host& node) { node.leave(2s); });
     tell("c leaves", 2s);
     show();
 }

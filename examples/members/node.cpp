@@ -119,8 +119,4 @@ std::vector<member_row> member_node::rows() const {
     return rows;
 }
 
-void member_node::leave() {
-    members_.call([](swim& s, steady_time now, auto& out) { s.leave(now, out); });
-}
-
 }  // namespace examples

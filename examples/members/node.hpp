@@ -56,9 +56,6 @@ public:
 
     /// All members by name.
     [[nodiscard]] std::vector<member_row> rows() const;
-    /// Tells the others that this node leaves. End it when they have been told, or after some seconds.
-    void leave();
-    [[nodiscard]] bool has_left() const { return members_.protocol().has_left(); }
 
 private:
     using swim = coterie::membership::swim;

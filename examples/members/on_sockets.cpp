@@ -5,13 +5,10 @@
 #include <csignal>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include <asio/io_context.hpp>
 #include <asio/signal_set.hpp>
 
-#include <coterie/core/callback.hpp>
-#include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 
 #include "common/program.hpp"
@@ -26,17 +23,6 @@ namespace examples {
 namespace {
 
 using namespace std::chrono_literals;
-using coterie::steady_time;
-
-/// Calls `done` when the others know that this node leaves, or when they have had the time to.
-void leave(coterie::host& node, member_node& members, steady_time until,
-           coterie::callback<void()> done) {
-    members.leave();
-    if (members.has_left() || node.now() >= until) return done();
-    node.after(10ms, [&node, &members, until, done = std::move(done)]() mutable {
-        leave(node, members, until, std::move(done));
-    });
-}
 
 void refresh_regularly(coterie::host& node, screen& shown, const member_node& members) {
     shown.refresh(members);
@@ -67,15 +53,14 @@ int run_on_sockets(const process_options& options) {
     std::shared_ptr<member_node> members;
     members = member_node::start(node, options.member,
                                  [&](const happening& h) { shown->tell(h, *members); });
+    asio::signal_set signals(io, SIGINT, SIGTERM);
     shown->begin(options.name, process.listens_at());
     refresh_regularly(node, *shown, *members);
     on_hangup(node, [&] {
         for (const std::string& line : secrets.reload()) report_error("members", line);
     });
 
-    asio::signal_set signals(io, SIGINT, SIGTERM);
-    signals.async_wait(
-        [&](auto, int) { leave(node, *members, node.now() + 2s, [&] { process.stop(2s); }); });
+    signals.async_wait([&](auto, int) { node.leave(2s); });
     io.run();
     return 0;
 }

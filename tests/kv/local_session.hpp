@@ -66,7 +66,7 @@ public:
     [[nodiscard]] std::vector<member> all() const override {
         return {{.name = "a", .state = "alive", .clients = "here", .address = "there"}};
     }
-    void leave() override {}
+    void announce_stop() override {}
 };
 
 /// A node with one client after another.

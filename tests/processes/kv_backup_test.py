@@ -174,10 +174,11 @@ class BackupTest(unittest.TestCase):
         start_restored("a")
         self.wait_until_foreign("a", at="b")
 
-        # The restored cluster has no id yet, because its c has never run.
+        # The restored cluster does not begin, because its c has never run.
         self.kill("b")
         start_restored("b")
-        self.wait_until_foreign("c", at="b")
+        for line in "it waits for c\n", "c belongs to another cluster: keep that folder":
+            wait_until(lambda: line in self.kv(1, "status", at="b"), f"kv status said {line}")
 
         # Now it counts on another disk of c.
         self.kill("c")

@@ -150,7 +150,7 @@ class Containers(TrialTest):
         cluster = NamedCluster(network, "udp+tcp")
         network.set_dns_down(True)
         cluster.start()
-        self.assert_ends(network.run("kv", "ready", "--at", cluster.clients("a")), 1, "no leader")
+        self.assert_ends(network.run("kv", "ready", "--at", cluster.clients("a")), 1, "voter b has not responded")
         network.set_dns_down(False)
         cluster.serves()
 

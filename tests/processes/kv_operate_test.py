@@ -83,8 +83,6 @@ class OperatorTest(nodes.NodeTest):
                 self.fail(f"expected {expected} in vain in:\n{answer}")
             await asyncio.sleep(0.1)
 
-
-class Operators(OperatorTest):
     async def count_on(self, node, key):
         """Adds to a number until the node goes away. Returns: how often it has answered."""
         host, _, port = node.clients.rpartition(":")
@@ -100,6 +98,8 @@ class Operators(OperatorTest):
         writer.close()
         return answers
 
+
+class Operators(OperatorTest):
     async def test_members_of_raft(self):
         a = await self.run_node("a", "--nodes", "a", "--engine", "raft", "--coordination", "127.0.0.1:0")
         at = ["--at", a.clients]

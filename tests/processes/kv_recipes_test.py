@@ -168,6 +168,29 @@ class Backup(Recipe):
         await copy.shows(r"^coordination: \w leads")
         self.assertEqual(await self.ask(live.running["a"], "EXISTS", "colour"), ":0")
 
+    async def test_a_restored_cluster_waits_for_a_node_until_it_is_forced(self):
+        live = await self.cluster("raft", "a")
+        file = self.folder / "monday.backup"
+        await self.kv("backup", file, *live.at())
+        site = Site(self, "copy", "raft", "xyz")
+        for name in "xy":
+            await self.kv("restore", file, "--name", name, "--nodes", "x,y,z", "--store", site.folder / name)
+        await site.start("xy")
+        await site.reports("x", "awaits", "^z$")
+        write, status, ready = await asyncio.gather(
+            self.ask(site.running["x"], "DEL", "colour"), self.kv("status", *site.at(), status=1),
+            self.kv("ready", "--at", site.running["x"].clients, status=1))
+        self.assertRegex(write, "^-CLUSTERDOWN a restored cluster")
+        self.assertIn("cannot serve: it was restored, and waits for z\n", status)
+        self.assertIn("has not responded", ready)
+
+        await site.members("force", "x", "--accept-data-loss")
+        await site.lose("y")
+        site.seeds["y"] = "x"
+        await site.add("y")
+        await site.is_ready("xy")
+        await site.answers("y", "EXISTS colour", "^:1")
+
     async def copy_as_a_second_cluster(self, engine):
         live = await self.cluster(engine, "abc", "--cluster", "live")
         await live.stop("abc")

@@ -19,6 +19,8 @@ COORDINATE = KV.parent / "coordinate"
 class Site:
     """The addresses, folders and processes of one cluster."""
 
+    kind = Store
+
     def __init__(self, test, label, engine, first, *options):
         self.test = test
         self.folder = test.folder / label
@@ -43,7 +45,7 @@ class Site:
             options += ("--join", self.address(self.seeds.get(name, self.first[0])), "--listen", self.address(name))
         if self.engine == "raft":
             options += ("--coordination", "127.0.0.1:0")
-        node = await Store.start(name, "--engine", self.engine, "--store", self.folder / name, *options)
+        node = await self.kind.start(name, "--engine", self.engine, "--store", self.folder / name, *options)
         self.test.nodes.append(node)
         return node
 
@@ -72,6 +74,13 @@ class Site:
 
     async def shows(self, *expected):
         return await self.test.shows(self.at(), *expected)
+
+    async def is_ready(self, names, expected="^0 ready"):
+        """Waits until the exit status and the output of `kv ready` match, for each of these nodes."""
+        for name in names:
+            async def look():
+                return "%d %s" % await run("ready", "--at", self.running[name].clients)
+            await self.test.until(look, [expected])
 
     async def members(self, *words, status=0):
         found, said = await run("members", *words, *self.at())

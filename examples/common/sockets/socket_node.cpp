@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "common/sockets/socket_node.hpp"
 
-#include <chrono>
 #include <expected>
 #include <memory>
 #include <string>
@@ -12,7 +11,6 @@
 #include <coterie/adapt/asio_host.hpp>
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/sodium.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/text.hpp>
 
@@ -33,12 +31,7 @@ public:
     coterie::host& host() override { return *host_; }
     executor_type executor() const override { return host_->executor(); }
     const std::string& listens_at() const override { return host_->listens_at(); }
-    void stop(std::chrono::nanoseconds limit) override { host_->stop(limit); }
-    const std::string& failure() const override { return host_->failure(); }
     coterie::adapt::network_status network() const override { return host_->network(); }
-    void on_failure(coterie::callback<void(const std::string&)> handler) override {
-        host_->on_failure(std::move(handler));
-    }
 
 private:
     std::shared_ptr<const key_ring> keys_;  // the seal refers to it

@@ -3,7 +3,6 @@
 
 // A node as a process. Asio is large, and there is a host for each seal: programs that use this compile neither.
 
-#include <chrono>
 #include <expected>
 #include <memory>
 #include <string>
@@ -13,7 +12,6 @@
 
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/sodium.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
 
 namespace examples {
@@ -33,12 +31,8 @@ public:
     /// As of basic_asio_host.
     [[nodiscard]] virtual executor_type executor() const = 0;
     [[nodiscard]] virtual const std::string& listens_at() const = 0;  ///< \copydoc executor
-    virtual void stop(std::chrono::nanoseconds limit) = 0;            ///< \copydoc executor
-    [[nodiscard]] virtual const std::string& failure() const = 0;     ///< \copydoc executor
     [[nodiscard]] virtual coterie::adapt::network_status network()
         const = 0;  ///< \copydoc executor
-    virtual void on_failure(
-        coterie::callback<void(const std::string&)> handler) = 0;  ///< \copydoc executor
 };
 
 }  // namespace examples

@@ -204,12 +204,17 @@ std::string draw_raft(std::vector<node_view> nodes) {
     std::string text =
         fmt::format("engine raft, term {}: {}\n", known.number("term"),
                     leader == nullptr ? "no leader, so commands fail" : leader->name + " leads");
-    if (!voters.empty())
+    const name_list awaited = view.awaited_after_restore();
+    if (!awaited.empty())
+        text += fmt::format("a restored cluster begins when all its nodes run; it waits for {}\n",
+                            join_names(awaited));
+    else if (!voters.empty())
         text += fmt::format("{} of {} voters respond, {} are needed\n",
                             view.count_answering(view.counted()), view.counted().size(),
                             view.counted().size() / 2 + 1);
     if (leader == nullptr) text += describe_empty_disks(nodes, voters);
-    if (leader == nullptr && known.number("last") > 0 && !view.has_majority(view.counted()))
+    const bool lacks_voters = !awaited.empty() || !view.has_majority(view.counted());
+    if (leader == nullptr && known.number("last") > 0 && lacks_voters)
         text += "if the other voters are lost for ever, see kv members force --help\n";
     text += describe_coordination(nodes, view);
     text += '\n';

@@ -23,7 +23,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto patience = 1s;  // with one node
+constexpr auto node_timeout = 1s;
 
 }  // namespace
 
@@ -80,7 +80,7 @@ std::expected<std::vector<node_view>, std::string> look_at(const cluster_address
     std::vector<std::jthread> questions;
     for (std::size_t i = 0; i < lists.size(); ++i)
         questions.emplace_back([&, i] {
-            lists[i] = ask_node(cluster.at[i], cluster.password, {"KV", "NODES"}, patience);
+            lists[i] = ask_node(cluster.at[i], cluster.password, {"KV", "NODES"}, node_timeout);
         });
     questions.clear();  // waits for them
     std::vector<node_view> nodes;
@@ -98,7 +98,7 @@ std::expected<std::vector<node_view>, std::string> look_at(const cluster_address
     if (nodes.empty() && !why.empty()) return std::unexpected(why);
     std::ranges::sort(nodes, {}, &node_view::name);
     for (node_view& node : nodes)
-        questions.emplace_back([&] { ask_for_status(node, cluster.password, patience); });
+        questions.emplace_back([&] { ask_for_status(node, cluster.password, node_timeout); });
     questions.clear();  // waits for them
     return nodes;
 }

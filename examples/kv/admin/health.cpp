@@ -13,6 +13,7 @@
 
 #include "kv/admin/cluster_view.hpp"
 #include "kv/admin/raft_view.hpp"
+#include "kv/engines/engine.hpp"
 #include "kv/engines/name_list.hpp"
 
 namespace kv {
@@ -37,11 +38,47 @@ health read_any_key(const std::string& address, const std::string& password) {
     }
 }
 
+health check_reads(const node_view& node, const std::string& password) {
+    // A read would wait for an election.
+    if (node.text("engine") == "raft" && node.text("leader").empty())
+        return std::unexpected("no leader is known");
+    return read_any_key(node.clients, password);
+}
+
+/// The host knows its protocols and its disk. The read after it also meets the rules of kv, such as --r.
+health check_readiness(const node_view& node, const std::string& password) {
+    const auto said = ask_node(node.clients, password, {"KV", "READY"}, ready_limit + probe_limit);
+    // A node of release 0.3.0 does not know the command.
+    if (said.has_value() || said.error().starts_with("ERR ")) return check_reads(node, password);
+    std::string cause = said.error();
+    if (cause.starts_with(not_ready)) cause.erase(0, not_ready.size());
+    // The map wants a majority for every key, which is more than `read_any_key` asks for.
+    if (cause.contains("waits for a quorum") && check_reads(node, password).has_value()) return {};
+    return std::unexpected(cause);
+}
+
+/// Runs a check of one node, and adds the faults of its network to a failure.
+health probe(const std::string& address, const std::string& password,
+             health (*check)(const node_view&, const std::string&)) {
+    node_view node;
+    node.clients = address;
+    ask_for_status(node, password, probe_limit);
+    if (!node.silence.empty()) return std::unexpected(node.silence);
+    health result = check(node, password);
+    if (const std::string missing = node.describe_missing_udp();
+        !result.has_value() && !missing.empty())
+        result.error() += "; the node " + missing;
+    if (!result.has_value() && node.number("failed_tls_handshakes") > 0)
+        result.error() += "; TLS handshakes have failed, and the node's log has the cause";
+    return result;
+}
+
 health check_any_node(const cluster_address& cluster) {
     std::vector<std::future<health>> checks;
     checks.reserve(cluster.at.size());
     for (const std::string& address : cluster.at)
-        checks.push_back(std::async(std::launch::async, check_node, address, cluster.password));
+        checks.push_back(
+            std::async(std::launch::async, probe, address, cluster.password, check_reads));
     std::string causes;
     for (auto& check : checks) {
         const health result = check.get();
@@ -75,20 +112,7 @@ health check_replicas(const node_view& known, const std::vector<node_view>& node
 }  // namespace
 
 health check_node(const std::string& address, const std::string& password) {
-    node_view node;
-    node.clients = address;
-    ask_for_status(node, password, probe_limit);
-    if (!node.silence.empty()) return std::unexpected(node.silence);
-    // A read would wait for an election.
-    const bool lacks_leader = node.text("engine") == "raft" && node.text("leader").empty();
-    health result =
-        lacks_leader ? std::unexpected("no leader is known") : read_any_key(address, password);
-    if (const std::string missing = node.describe_missing_udp();
-        !result.has_value() && !missing.empty())
-        result.error() += "; the node " + missing;
-    if (!result.has_value() && node.number("failed_tls_handshakes") > 0)
-        result.error() += "; TLS handshakes have failed, and the node's log has the cause";
-    return result;
+    return probe(address, password, check_readiness);
 }
 
 health check_cluster(const cluster_address& cluster, const std::vector<node_view>& nodes) {
@@ -100,6 +124,8 @@ health check_cluster(const cluster_address& cluster, const std::vector<node_view
         const raft_view view(nodes);
         if (const std::string full = view.find_needed_full_disk(view.counted()); !full.empty())
             return std::unexpected("the disk of " + full + " is full");
+        if (const name_list awaited = view.awaited_after_restore(); !awaited.empty())
+            return std::unexpected("it was restored, and waits for " + join_names(awaited));
         if (view.leader() != nullptr && view.has_majority(view.counted())) return {};
     }
     // The nodes that this program reaches need not be those that reach each other, as behind a forwarded port.

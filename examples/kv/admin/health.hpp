@@ -11,7 +11,7 @@
 
 namespace kv {
 
-/// Checks that a quorum read through one node succeeds. It asks no other node. Errors: why the node is not ready.
+/// Checks that one node is ready, and that a quorum read through it succeeds. Errors: why the node is not ready.
 [[nodiscard]] std::expected<void, std::string> check_node(const std::string& address,
                                                           const std::string& password);
 

@@ -55,8 +55,8 @@ constexpr examples::help_text status_help{
 constexpr examples::help_text ready_help{
     .summary = "Checks that one node serves clients, for a readiness probe.",
     .details =
-        "The exit status is 0 if a quorum read through the node succeeds, and otherwise 1. The "
-        "example uses the cluster from the example of kv --help.",
+        "The exit status is 0 if the node has the cluster's data, reaches a quorum and can store "
+        "writes, and otherwise 1. The example uses the cluster from the example of kv --help.",
     .example = "kv ready --at 127.0.0.1:6380"};
 
 constexpr examples::help_text add_help{
@@ -83,8 +83,9 @@ constexpr examples::help_text transfer_help{
 constexpr examples::help_text force_help{
     .summary = "Makes a node the only member after a Raft cluster has lost its quorum.",
     .details =
-        "This can lose acknowledged writes, and it is refused while a majority responds. The "
-        "example uses the cluster from the example of kv --help, after you have stopped b and c.",
+        "This can lose acknowledged writes. It is refused while a majority responds, unless a "
+        "restored cluster waits for a node. The example uses the cluster from the example of kv "
+        "--help, after you have stopped b and c.",
     .example = "kv members force a --accept-data-loss"};
 
 constexpr examples::help_text repair_help{
@@ -336,7 +337,9 @@ std::string find_reason_not_to_force(const raft_view& view, const std::string& n
     const node_view* const node = view.find(name);
     if (node == nullptr || !node->silence.empty())
         return name + ": expected a node that runs; kv status shows which do";
-    if (view.counted() != name_list{name} && view.has_majority(view.counted()))
+    const bool can_elect =
+        view.has_majority(view.counted()) && view.awaited_after_restore().empty();
+    if (view.counted() != name_list{name} && can_elect)
         return "a majority responds, so nothing was forced; use kv members remove";
     const auto end_of_log = [](const node_view& n) {
         return std::pair(n.number("last_term"), n.number("last"));

@@ -24,6 +24,11 @@ bool refuses(const node_view& node, const std::string& other) {
     return has_name(split_names(node.text("other_clusters")), other);
 }
 
+/// A node of a new cluster awaits the other voters too, but has no entries.
+bool waits_after_restore(const node_view& node) {
+    return !node.text("awaits").empty() && node.number("last") > 0;
+}
+
 }  // namespace
 
 raft_view::raft_view(std::vector<node_view> nodes) : nodes_(std::move(nodes)) {
@@ -41,8 +46,8 @@ raft_view::raft_view(std::vector<node_view> nodes) : nodes_(std::move(nodes)) {
             is_led = is_led || other->text("role") == "leader";
             ++size;
         }
-        return std::tuple(is_led, id != 0, size, n->number("term"), n->text("role") == "leader",
-                          n->number("last"));
+        return std::tuple(is_led, id != 0 || waits_after_restore(*n), size, id != 0,
+                          n->number("term"), n->text("role") == "leader", n->number("last"));
     };
     if (!members.empty()) known_ = **std::ranges::max_element(members, {}, rank);
     // A node of the release ec43dc4 does not say whose vote counts.
@@ -57,6 +62,14 @@ const node_view* raft_view::find(const std::string& name) const {
 const node_view* raft_view::leader() const {
     const node_view* const found = find(known_.text("leader"));
     return found != nullptr && found->text("role") == "leader" ? found : nullptr;
+}
+
+name_list raft_view::awaited_after_restore() const {
+    if (!waits_after_restore(known_)) return {};
+    name_list awaited = split_names(known_.text("awaits"));
+    // Until a node campaigns, it also names the voters that run.
+    std::erase_if(awaited, [&](const std::string& name) { return count_answering({name}) == 1; });
+    return awaited;
 }
 
 bool raft_view::is_member(const std::string& name) const {

@@ -26,6 +26,8 @@ public:
     [[nodiscard]] const node_view* leader() const;
     /// Returns the voters of which a majority is needed.
     [[nodiscard]] const name_list& counted() const { return counted_; }
+    /// Returns the voters without which a restored cluster does not begin; empty for any other cluster.
+    [[nodiscard]] name_list awaited_after_restore() const;
 
     [[nodiscard]] bool is_member(const std::string& name) const;
     /// Returns whether a node has the data of another cluster.

@@ -9,6 +9,7 @@
 #include <expected>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,10 @@
 #include "kv/engines/operation.hpp"
 
 namespace kv {
+
+/// KV READY waits so long for the node. Then its error is `not_ready`, followed by the cause.
+inline constexpr std::chrono::seconds ready_limit{2};
+inline constexpr std::string_view not_ready = "NOTREADY ";
 
 /// Called once with what is to be sent to the client.
 using reply_handler = coterie::callback<void(std::string replies)>;

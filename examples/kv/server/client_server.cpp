@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -114,6 +115,15 @@ private:
     coterie::callback<void()> stopped_;
 };
 
+void check_ready(coterie::host& node, reply_handler done) {
+    node.wait_until_ready(ready_limit, [done = std::move(done)](const auto& ready) mutable {
+        if (ready.has_value()) return done(std::string(ok));
+        std::string reply;
+        append_error(reply, std::string(not_ready) + ready.error().reason);
+        done(std::move(reply));
+    });
+}
+
 }  // namespace
 
 std::expected<std::unique_ptr<client_server>, std::string> client_server::open(
@@ -131,6 +141,7 @@ std::expected<std::unique_ptr<client_server>, std::string> client_server::open(
                                .limits = options.requests,
                                .password = options.password,
                                .network_fields = options.network_fields,
+                               .check_ready = std::bind_front(check_ready, std::ref(node)),
                                .is_engine_atomic = options.is_engine_atomic}});
     auto made = std::make_unique<server>(io, shared, options.max_clients);
     if (const auto error = made->listen({at->address(), at->port()}))

@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -92,10 +93,14 @@ public:
         commands_->scan(cursor, count, std::move(done));
     }
     void set_reachable(const std::string& node, bool is_reachable) override {
+        if (is_reachable)
+            absent_.erase(node);
+        else
+            absent_.insert(node);
         commands_->set_reachable(node, is_reachable);
     }
     void stop() override {
-        if (front_ != nullptr && !std::exchange(is_closed_, true)) front_->close();
+        if (!std::exchange(is_stopping_, true) && front_ != nullptr) front_->close();
     }
 
     [[nodiscard]] status_fields status() const override {
@@ -174,6 +179,8 @@ private:
         // Who was removed is not told who leads.
         if (next.empty() && !m.contains(node_->name()) && !m.voters.empty())
             next = m.voters[++attempts_ % m.voters.size()];
+        // A node that stops hands over both logs by itself, and may still lead the keys when it has handed over this one.
+        if (is_stopping_ || absent_.contains(next)) return;
         const auto status = log().status();
         const auto follower =
             std::ranges::find(status.followers, next, [](const auto& f) { return f.node; });
@@ -223,7 +230,8 @@ private:
     backup_orders<replicated_keys> backups_;
     std::unique_ptr<engine> commands_;
     std::unique_ptr<store_server> front_;  // null: it serves nobody
-    bool is_closed_ = false;
+    bool is_stopping_ = false;
+    std::set<std::string> absent_;  // These nodes have failed, or stop.
     std::vector<order> orders_;
     std::size_t attempts_ = 0;  // to hand over
     steady_time next_attempt_ = steady_time::min();

@@ -62,7 +62,7 @@ public:
         return found;
     }
 
-    void leave() override {
+    void announce_stop() override {
         members_->call([](swim& s, coterie::steady_time now, auto& out) { s.leave(now, out); });
     }
 

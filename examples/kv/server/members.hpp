@@ -37,8 +37,8 @@ public:
         coterie::callback<void(const std::string& name, bool is_reachable)> on_change) = 0;
     /// All members by name, this node among them.
     [[nodiscard]] virtual std::vector<member> all() const = 0;
-    /// Tells the others that this node leaves.
-    virtual void leave() = 0;
+    /// Makes the others see this node as "left" until it restarts, so that they pass it no more requests or leadership.
+    virtual void announce_stop() = 0;
 };
 
 }  // namespace kv

@@ -272,19 +272,6 @@ started_engine start_guarded_engine(examples::socket_node& process, const node_o
     return *std::move(made);
 }
 
-/// Lets another member lead, if this node does, so that no command is lost with it. Then calls `done`.
-void hand_over(engine& commands, const member_view& members, const std::string& own,
-               coterie::callback<void()> done) {
-    const name_list counted = split_names(field_of(commands, "counted"));
-    const std::vector<member> all = members.all();
-    const auto next = std::ranges::find_if(all, [&](const member& m) {
-        return m.name != own && m.state == "alive" && has_name(counted, m.name);
-    });
-    if (field_of(commands, "role") != "leader" || next == all.end()) return done();
-    commands.administer({"KV", "TRANSFER", next->name},
-                        [done = std::move(done)](const std::string&) mutable { done(); });
-}
-
 status_fields describe_network(const examples::socket_node& process, const node_options& options) {
     const coterie::adapt::network_status network = process.network();
     const char* const without_tls = options.tcp_only ? "tcp" : "udp+tcp";
@@ -375,25 +362,25 @@ int run_node(node_options options) {
         for (const std::string& line : secrets->files.reload()) tell(line);
         (*clients)->set_password(*secrets->password);
     });
+    // Whoever reads that the node listens may send a signal at once.
+    asio::signal_set signals(io, SIGINT, SIGTERM);
     if (options.join.empty() && options.seeds.empty())
         fmt::print("--nodes names no others: a new cluster has {} alone\n", options.name);
     fmt::print("{} listens for clients at {}, and for nodes at {}; Ctrl-C ends it\n", options.name,
                (*clients)->address(), process.listens_at());
     std::fflush(stdout);
 
-    asio::signal_set signals(io, SIGINT, SIGTERM);
     signals.async_wait([&](const asio::error_code& cancelled, int) {
         if (cancelled) return;
-        // In this order: what clients have asked for needs the other nodes.
-        hand_over(**commands, *members, options.name, [&] {
+        // The clients come first, because one command may need several requests to other nodes.
+        (*clients)->stop(3s, [&] {
             (*commands)->stop();
-            (*clients)->stop(3s, [&] {
-                members->leave();
-                process.stop(5s);
-            });
+            members->announce_stop();
+            // The node keeps its folder and its vote, so it does not `leave`. The host logs what is left behind.
+            node.stop(5s);
         });
     });
-    process.on_failure([&](const std::string& why) {
+    node.on_failure([&](const std::string& why) {
         tell(why);
         signals.cancel();
         (*commands)->stop();
@@ -403,7 +390,7 @@ int run_node(node_options options) {
     book.update(members->all());
     // With the clients that wait for an answer, who need the server.
     commands->reset();
-    return process.failure().empty() ? 0 : 1;
+    return node.failure().empty() ? 0 : 1;
 }
 
 }  // namespace kv

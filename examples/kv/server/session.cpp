@@ -187,11 +187,15 @@ void session::scan(const words& command) {
 }
 
 void session::administer(const words& command) {
-    shared_->commands->administer(command, [self = suspend()](const std::string& reply) {
+    auto done = [self = suspend()](const std::string& reply) {
         std::string_view rest = reply;
         translate_reply(self->replies_, self->protocol_, rest, false);
         self->go_on();
-    });
+    };
+    if (shared_->check_ready && command.size() == 2 && is_word(command[1], "READY"))
+        shared_->check_ready(std::move(done));
+    else
+        shared_->commands->administer(command, std::move(done));
 }
 
 /// Reads commands on keys, until another request comes.

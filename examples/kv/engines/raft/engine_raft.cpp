@@ -56,6 +56,8 @@ constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
 constexpr std::int64_t end_of_time = std::numeric_limits<std::int64_t>::max();
 constexpr std::string_view no_first_leader =
     "CLUSTERDOWN no leader yet: nodes with empty disks begin when all nodes run; see kv status";
+constexpr std::string_view no_leader_after_restore =
+    "CLUSTERDOWN a restored cluster begins when all its nodes run; see kv status";
 constexpr std::string_view no_data =
     "CLUSTERDOWN this node has an empty disk and no data yet; see kv status";
 constexpr std::string_view out_of_memory =
@@ -453,7 +455,9 @@ private:
         if (!has_entries(log()))
             return std::string(log().leader().empty() ? no_first_leader : no_data);
         const name_list others = orders_.other_clusters();
-        if (others.empty()) return std::string(no_leader);
+        if (others.empty())
+            return std::string(log().status().awaited.empty() ? no_leader
+                                                              : no_leader_after_restore);
         return std::string(no_leader) + "; this node is of another cluster than " +
                join_names(others);
     }

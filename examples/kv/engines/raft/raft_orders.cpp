@@ -230,6 +230,7 @@ status_fields raft_orders::status() const {
     for (const auto& f : s.followers) add_bytes("snapshot_sent." + f.node, f.snapshot_received);
     add("bytes_received", std::to_string(options_->bytes_received()));
     add("state", options_->rows == nullptr ? "" : "disk");
+    add("awaits", join_names(s.awaited));
     add("lost_disks", join_names(lost_disks_));
     add("reverted_logs", join_names(reverted_logs_));
     add("refused_leader", refused_leader_);
