@@ -14,6 +14,8 @@
 #include <CLI/CLI.hpp>
 
 #include <coterie/core/text.hpp>
+#include <coterie/sim/fault.hpp>
+#include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/parse_fault_script.hpp>
 #include <coterie/sim/scenario_setup.hpp>
 #include <coterie/trace/trace.hpp>
@@ -99,6 +101,15 @@ int run(int argc, char** argv) {
         return fail(fmt::format("{}, {}", script.empty() ? "the built-in script" : script,
                                 to_string(faults.error())));
     options.faults = *std::move(faults);
+    for (const sim::fault& fault : options.faults.faults) {
+        // These nodes run on no host, so they have no life cycle for an operator to act on.
+        if (!sim::detail::is_action(fault.kind)) continue;
+        std::string action;
+        fault.append_what(action);
+        return fail(fmt::format(
+            "{}: {}: an operator's action needs sim::test; expected a fault, as crash n1", script,
+            action));
+    }
     if (options.faults.faults.empty())
         fmt::print(stderr, "partition: {}: playing without faults; write one as: at 3s crash n1\n",
                    examples::for_terminal(script));
