@@ -11,6 +11,7 @@
 //   curl -d '' 127.0.0.1:8001/add/5
 //   curl 127.0.0.1:8002/count
 //   curl 127.0.0.1:8003/status
+//   curl 127.0.0.1:8003/ready
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -87,6 +88,14 @@ void add_routes(httplib::Server& server, adapt::asio_handle<shared_counter> shar
         };
         respond(response, shared.call(status, timeout, asio::use_future).get());
     });
+
+    // A load balancer asks here whether this node can serve.
+    server.Get("/ready", [shared](const auto& /*request*/, auto& response) {
+        const auto ready = shared.wait_until_ready(timeout, asio::use_future).get();
+        const std::string text = ready ? "ready" : ready.error().reason;
+        response.status = ready ? 200 : 503;
+        response.set_content(text + '\n', "text/plain");
+    });
 }
 
 // Returns 0 if the text is no port.
@@ -157,7 +166,7 @@ int main(int argc, char** argv) try {
     server.stop();
     listener.join();
     if (!node.stop(std::chrono::seconds(5))) {
-        return fail("stopped before all was written and sent");
+        return fail("left behind: " + node.host().left_behind());
     }
 } catch (const std::exception& error) {
     return fail(error.what());

@@ -269,6 +269,15 @@ class HttpCounter(unittest.TestCase):
         self.cleanup.callback(clients.stop)
         self.assert_progress(clients)
 
+    def test_is_ready_when_all_have_run(self) -> None:
+        self.cluster.start("a")
+        status, cause = self.cluster.request("a", "GET", "/ready")
+        self.assertEqual(status, 503)
+        self.assertRegex(cause, r"^counter: .*\bb\b")
+        self.cluster.start("b")
+        self.cluster.start("c")
+        wait_until(lambda: self.cluster.request("a", "GET", "/ready") == (200, "ready\n"), "a was ready")
+
     def test_stops_at_once_after_its_start(self) -> None:
         for by in (signal.SIGINT, signal.SIGTERM):
             self.cluster.start("a")
