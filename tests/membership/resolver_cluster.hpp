@@ -5,10 +5,10 @@
 // it checks the guarantee: nobody takes over from a process that is active, and an epoch has one roster.
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <set>
@@ -23,6 +23,7 @@
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/resolver_options.hpp>
 #include <coterie/membership/roster.hpp>
+#include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/sim/host.hpp>
@@ -58,13 +59,16 @@ public:
         for (trace::node_id i = id; i > 0 && own.swim.contacts.size() < 2; --i) {
             if (is_running(i - 1)) own.swim.contacts.push_back(name_of(i - 1));
         }
-        seen_.emplace_back();
-        return net.add(name_of(id), [this, id, own](host& h) {
-            seen_[id] = {};
-            auto& members =
-                *h.add("members", make_({.name = h.name(), .address = h.address()}, own)).value();
-            members.on_event([this, id](const membership::resolver_event& e) { take(id, e); });
-        });
+        return net.add(name_of(id), [this, id, own](host& h) { run_node(id, h, own); });
+    }
+    /// Adds a resolver to a host that starts, and checks its events.
+    hosted<resolver>& run_node(trace::node_id id, host& h,
+                               const membership::resolver_options& own) {
+        seen_[id] = {};
+        auto& members =
+            *h.add("members", make_({.name = h.name(), .address = h.address()}, own)).value();
+        members.on_event([this, id](const membership::resolver_event& e) { take(id, e); });
+        return members;
     }
     /// Adds the founders. Returns: whether all have become active.
     [[nodiscard]] bool found() {
@@ -98,7 +102,9 @@ public:
         const node_ids ids = active();
         return std::ranges::all_of(ids, [&](trace::node_id id) {
             const membership::roster& roster = at(id).protocol().roster();
-            const auto is_in = [&](trace::node_id i) { return roster.find(name_of(i)) != nullptr; };
+            const auto is_in = [&](trace::node_id i) {
+                return roster.find(world.at(i).name()) != nullptr;
+            };
             return roster.members.size() == ids.size() && std::ranges::all_of(ids, is_in);
         });
     }
@@ -108,7 +114,7 @@ public:
         std::string text;
         for (trace::node_id id = 0; id < world.node_count(); ++id) {
             if (!is_running(id)) continue;
-            text += '\n' + name_of(id);
+            text += '\n' + world.at(id).name();
             at(id).protocol().status().append_to(text);
             for (const membership::member& m : at(id).protocol().members()) {
                 if (m.state() != membership::member_state::alive)
@@ -159,8 +165,9 @@ private:
         }
         for (const trace::node_id other : active()) {
             const membership::roster& theirs = at(other).protocol().roster();
-            if (taken_over_.contains({name_of(other), theirs.find(name_of(other))->process}))
-                violations += name_of(other) + " is active after its work was taken over\n";
+            const std::string& name = world.at(other).name();
+            if (taken_over_.contains({name, theirs.find(name)->process}))
+                violations += name + " is active after its work was taken over\n";
             if (e.what == event_kind::activated && theirs.cluster != roster.cluster)
                 violations += "two clusters are active\n";
         }
@@ -178,11 +185,39 @@ private:
     }
 
     std::function<resolver(membership::swim_identity, const membership::resolver_options&)> make_;
-    std::deque<std::map<std::string, std::uint32_t>> seen_;  // by node: the process of each name
+    std::map<trace::node_id, std::map<std::string, std::uint32_t>>
+        seen_;  // the process of each name
     std::map<std::pair<std::uint64_t, std::uint64_t>, membership::roster> rosters_;
     std::set<process_id> taken_over_;
     trace::node_id holder_ = 0;
     steady_time held_until_;
 };
+
+enum class strategy_kind : std::uint8_t {
+    majority,
+    quorum,
+    oldest,
+    referee,
+    lease,
+    everybody
+};
+inline constexpr std::array strategy_names{"keep_majority", "static_quorum",  "keep_oldest",
+                                           "keep_referee",  "lease_majority", "down_everybody"};
+
+/// The static quorum is a majority of the founders, and node 1 is the referee.
+inline resolver_cluster make_resolver_cluster(std::uint64_t seed, strategy_kind strategy,
+                                              const membership::resolver_options& options) {
+    switch (strategy) {
+        case strategy_kind::majority: return {seed, membership::keep_majority{}, options};
+        case strategy_kind::quorum:
+            return {seed, membership::static_quorum{.size = options.founders / 2 + 1}, options};
+        case strategy_kind::oldest: return {seed, membership::keep_oldest{}, options};
+        case strategy_kind::referee:
+            return {seed, membership::keep_referee{.referee = "n001"}, options};
+        case strategy_kind::lease: return {seed, membership::lease_majority{}, options};
+        case strategy_kind::everybody: break;
+    }
+    return {seed, membership::down_everybody{}, options};
+}
 
 }  // namespace coterie::test

@@ -12,7 +12,6 @@
 
 #include <coterie/core/random.hpp>
 #include <coterie/membership/resolver_options.hpp>
-#include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/sim/links.hpp>
@@ -31,17 +30,6 @@ using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 using trace::node_id;
-
-enum class strategy_kind : std::uint8_t {
-    majority,
-    quorum,
-    oldest,
-    referee,
-    lease,
-    everybody
-};
-constexpr std::array strategy_names{"keep_majority", "static_quorum",  "keep_oldest",
-                                    "keep_referee",  "lease_majority", "down_everybody"};
 
 enum class cut_kind : std::uint8_t {
     symmetric,
@@ -98,17 +86,7 @@ private:
             options.stability = {.quiet_for = seconds(7), .unstable_for = seconds(5)};
             if (below(2) == 0) options.stop_after = seconds(10);
         }
-        switch (strategy_) {
-            case strategy_kind::majority: return {seed, membership::keep_majority{}, options};
-            case strategy_kind::quorum:
-                return {seed, membership::static_quorum{.size = size_ / 2 + 1}, options};
-            case strategy_kind::oldest: return {seed, membership::keep_oldest{}, options};
-            case strategy_kind::referee:
-                return {seed, membership::keep_referee{.referee = "n001"}, options};
-            case strategy_kind::lease: return {seed, membership::lease_majority{}, options};
-            case strategy_kind::everybody: break;
-        }
-        return {seed, membership::down_everybody{}, options};
+        return make_resolver_cluster(seed, strategy_, options);
     }
 
     void disturb_network_and_clocks() {

@@ -72,7 +72,7 @@ public:
     [[nodiscard]] resolver_status status() const noexcept;
 
     /// Takes this node out of the roster. Stop its work first: the others take over without a wait. The event
-    /// `must_stop` follows.
+    /// `must_stop` follows when they no longer need this node. A host that stops or leaves makes this call.
     void leave(steady_time now, output& out);
     /// Returns whether this node has stopped, and SWIM has told the others.
     [[nodiscard]] bool has_left() const noexcept { return swim_.has_left(); }
@@ -93,6 +93,10 @@ public:
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void met(const std::string& peer, steady_time now, output& out);
+    /// See `stop_progress`. In the last stage of any stop, the node reports `must_stop` and then leaves the roster.
+    std::string continue_stop(const stop_progress& progress, steady_time now, output& out);
+    /// See `host::wait_until_ready`. A node is ready while it is active.
+    [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
 
 private:
     using nanoseconds = std::chrono::nanoseconds;
@@ -115,12 +119,22 @@ private:
             steady_time::min();  // the attempt that has the promise may take so long
         std::optional<coterie::detail::paxos_round<membership::roster>> own;
     };
+    /// The progress of this node's leave.
+    struct departure {
+        steady_time began;
+        std::optional<membership::roster> chosen;  // the first roster without this node
+        detail::name_set adopters;                 // of that roster
+        bool is_blocked = false;                   // too few have responded for a whole round
+    };
+
+    static constexpr std::chrono::milliseconds time_to_withdraw{400};
 
     // Driving the parts.
     [[nodiscard]] bool is_stopped() const noexcept { return state_ >= resolver_state::left; }
     [[nodiscard]] bool has_roster() const noexcept { return roster_.epoch != 0; }
     void stop_if_late(steady_time now, output& out);
     void stop(resolver_state reason, steady_time now, output& out);
+    void tell_to_stop(output& out);
     void send(const std::string& to, roster_message m, output& out);
     void dispatch(const std::string& from, const roster_message& m, steady_time now, output& out);
     void finish_call(steady_time now, output& out);
@@ -128,10 +142,10 @@ private:
     // Roll calls.
     [[nodiscard]] nanoseconds round_length() const noexcept { return self_.stop_after / 8; }
     [[nodiscard]] detail::name_set candidates() const;
+    [[nodiscard]] std::string describe_absent() const;
     void begin_round(steady_time now, output& out);
     void repeat_requests(steady_time now, output& out);
-    void take_presence(const std::string& from, const roster_message& m, steady_time now,
-                       output& out);
+    void take_presence(const std::string& from, const roster_message& m, output& out);
     void end_round(steady_time now, output& out);
 
     // The lease of `lease_majority`.
@@ -144,7 +158,7 @@ private:
     void watch_failures(steady_time now);
     [[nodiscard]] membership::roster wanted_roster(steady_time now);
     void propose_if_due(steady_time now, output& out);
-    void propose_to_leave(steady_time now, output& out);
+    void remove_from_swim(const roster_member& m, steady_time now);
     void learn(const membership::roster& chosen, steady_time now, output& out);
     void adopt(const membership::roster& chosen, steady_time now, output& out);
 
@@ -155,6 +169,13 @@ private:
     void vote(const std::string& from, const roster_message& m, steady_time now, output& out);
     void count_vote(const std::string& from, const roster_message& m, steady_time now, output& out);
 
+    // Leaving.
+    void take_withdrawal(const roster_member& joiner, steady_time now);
+    [[nodiscard]] membership::roster roster_without_self() const;
+    [[nodiscard]] bool may_leave(const detail::name_set& side, steady_time now);
+    void continue_leave(const std::string& from, const roster_message& m, steady_time now,
+                        output& out);
+
     roster_member self_;
     std::size_t founders_;
     detail::side_rule rule_;
@@ -163,6 +184,8 @@ private:
     rng random_{0};
     std::uint64_t proposer_ = 0;
     resolver_state state_ = resolver_state::joining;
+    bool has_told_to_stop_ = false;
+    departure leave_;
     std::vector<roster_message> to_self_;
 
     membership::roster roster_;

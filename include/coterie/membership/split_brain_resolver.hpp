@@ -19,6 +19,7 @@
 
 #include <coterie/membership/basic_split_brain_resolver.hpp>  // IWYU pragma: export
 #include <coterie/membership/impl/resolver_calls.hpp>         // IWYU pragma: export
+#include <coterie/membership/impl/resolver_leave.hpp>         // IWYU pragma: export
 #include <coterie/membership/impl/roll_calls.hpp>             // IWYU pragma: export
 #include <coterie/membership/impl/roster_agreement.hpp>       // IWYU pragma: export
 #include <coterie/membership/impl/roster_changes.hpp>         // IWYU pragma: export

@@ -25,7 +25,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::membership::detail {
 using coterie::detail::ballot;
 
 enum class roster_kind : std::uint8_t {
-    roll_call,  // `round`
+    roll_call,  // `round`; in `value`, a sender that no longer wants to be admitted
     present,  // `round`; the sender as the only member of `value`; its promise, and what it has `accepted`
     prepare,   // `number`
     promise,   // `number`; the ballot and the `value` that the sender has `accepted`

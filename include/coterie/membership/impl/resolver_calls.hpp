@@ -17,6 +17,7 @@
 #include <coterie/membership/basic_split_brain_resolver.hpp>
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/roster.hpp>
+#include <coterie/membership/swim.hpp>
 #include <coterie/membership/swim_event.hpp>
 #include <coterie/membership/swim_message.hpp>
 
@@ -94,14 +95,15 @@ inline expected<void, swim_errc> split_brain_resolver::broadcast(std::string_vie
     return result;
 }
 
-inline void split_brain_resolver::leave(steady_time now, output& out) {
-    stop_if_late(now, out);
-    if (!has_roster()) stop(resolver_state::left, now, out);
-    if (state_ < resolver_state::leaving) {
-        state_ = resolver_state::leaving;
-        begin_round(now, out);
-    }
-    finish_call(now, out);
+inline std::string split_brain_resolver::why_not_ready(steady_time since, steady_time now,
+                                                       output& /*out*/) const {
+    if (is_active(now)) return {};
+    if (state_ != resolver_state::joining) return "this node must stop";
+    if (has_roster()) return "waits for a surviving side" + describe_absent();
+    if (now < may_found_at_) return "waits to be admitted";
+    swim::output unused;
+    const std::string lonely = swim_.why_not_ready(since, now, unused);
+    return lonely.empty() ? "waits for " + std::to_string(founders_) + " founders" : lonely;
 }
 
 inline void split_brain_resolver::grant_lease(const lease_request& request, steady_time now,
@@ -116,15 +118,21 @@ inline void split_brain_resolver::grant_lease(const lease_request& request, stea
 
 // A process that was paused must not act on its inbox: the others may have taken over meanwhile.
 inline void split_brain_resolver::stop_if_late(steady_time now, output& out) {
-    if (now >= stop_at_) stop(resolver_state::cut_off, now, out);
+    const bool is_out = !has_roster() || leave_.chosen.has_value();
+    if (now >= stop_at_) stop(is_out ? resolver_state::left : resolver_state::cut_off, now, out);
 }
 
 inline void split_brain_resolver::stop(resolver_state reason, steady_time now, output& out) {
     if (is_stopped()) return;
     state_ = reason;
-    out.events.push_back(event{.what = resolver_event_kind::must_stop});
+    tell_to_stop(out);
     // The others remove only members that SWIM reports as gone, and this process may linger.
     swim_.leave(now, swim_out_);
+}
+
+inline void split_brain_resolver::tell_to_stop(output& out) {
+    if (!std::exchange(has_told_to_stop_, true))
+        out.events.push_back(event{.what = resolver_event_kind::must_stop});
 }
 
 inline void split_brain_resolver::send(const std::string& to, roster_message m, output& out) {
@@ -144,6 +152,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
     const bool is_same_epoch = is_same_cluster && m.epoch == roster_.epoch;
     switch (m.kind) {
         case roster_kind::roll_call:
+            if (const auto* const joiner = m.value.find(from)) take_withdrawal(*joiner, now);
             if (m.epoch < roster_.epoch && (is_same_cluster || m.epoch == 0))
                 send(from, {.kind = roster_kind::chosen, .value = roster_}, out);
             send(from,
@@ -155,7 +164,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
                   .holds_lease = holds_lease(now)},
                  out);
             break;
-        case roster_kind::present: take_presence(from, m, now, out); break;
+        case roster_kind::present: take_presence(from, m, out); break;
         case roster_kind::prepare:
         case roster_kind::accept:
             if (is_same_epoch) vote(from, m, now, out);
@@ -166,6 +175,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
             break;
         case roster_kind::chosen: learn(m.value, now, out); break;
     }
+    if (state_ == resolver_state::leaving) continue_leave(from, m, now, out);
 }
 
 // Delivers what this node has sent to itself, and passes on the output of SWIM.
@@ -175,7 +185,8 @@ inline void split_brain_resolver::finish_call(steady_time now, output& out) {
             dispatch(self_.name, m, now, out);
     }
     if (!swim_out_.events.empty()) {
-        if ((*members().begin()).is_removed()) stop(resolver_state::removed, now, out);
+        if (state_ != resolver_state::leaving && (*members().begin()).is_removed())
+            stop(resolver_state::removed, now, out);
         watch_failures(now);
     }
     for (auto& known : swim_out_.addresses) out.addresses.push_back(std::move(known));

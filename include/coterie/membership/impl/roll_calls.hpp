@@ -39,7 +39,18 @@ inline detail::name_set split_brain_resolver::candidates() const {
     for (const member& m : members()) {
         if (is_up(m.state())) names.emplace(m.name());
     }
+    // A founding that was accepted needs its founders to finish, also those that have withdrawn since.
+    if (!has_roster()) {
+        for (const roster_member& m : next_.vote.value.members) names.insert(m.name);
+    }
     return names;
+}
+
+inline std::string split_brain_resolver::describe_absent() const {
+    for (const roster_member& m : roster_.members) {
+        if (!m.is_down && !this_round_.present.contains(m.name)) return ", and for " + m.name;
+    }
+    return {};
 }
 
 inline void split_brain_resolver::begin_round(steady_time now, output& out) {
@@ -54,16 +65,23 @@ inline void split_brain_resolver::begin_round(steady_time now, output& out) {
 }
 
 inline void split_brain_resolver::repeat_requests(steady_time now, output& out) {
-    repeat_at_ = saturating_add(now, round_length() / 4 + nanoseconds(1));
+    // A node that leaves has little time, and hears of a roster that it has missed only by asking again.
+    const bool is_leaving = state_ == resolver_state::leaving;
+    const nanoseconds soon = std::chrono::milliseconds(10) +
+                             std::min<nanoseconds>((now - round_began_) / 8, time_to_withdraw / 8);
+    repeat_at_ = saturating_add(now, is_leaving ? soon : round_length() / 4 + nanoseconds(1));
+    roster_message call{.kind = roster_kind::roll_call, .round = round_};
+    if (is_leaving && !has_roster()) call.value.members = {self_};
     for (const std::string& name : candidates()) {
-        if (this_round_.confirming.contains(name) || this_round_.joiners.contains(name)) continue;
-        send(name, {.kind = roster_kind::roll_call, .round = round_}, out);
+        const bool has_responded =
+            this_round_.confirming.contains(name) || this_round_.joiners.contains(name);
+        if (is_leaving || !has_responded) send(name, call, out);
     }
     ask_for_votes(out);
 }
 
 inline void split_brain_resolver::take_presence(const std::string& from, const roster_message& m,
-                                                steady_time now, output& out) {
+                                                output& out) {
     if (m.round != round_ || m.value.members.size() != 1) return;
     const roster_member& sender = m.value.members.front();
     if (sender.name != from) return;
@@ -82,7 +100,6 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
         return;
     }
     this_round_.confirming.insert(from);
-    if (state_ == resolver_state::leaving) propose_to_leave(now, out);
     const steady_time renewed = saturating_add(round_began_, self_.stop_after);
     const bool is_confirmed_already = stop_at_ == renewed && state_ != resolver_state::joining;
     if (is_confirmed_already) return;
@@ -101,7 +118,12 @@ inline void split_brain_resolver::end_round(steady_time now, output& out) {
     } else if (waiting_.next_deadline().has_value()) {
         may_remove_ = false;
     }
-    ask_for_lease(now, out);
+    if (state_ != resolver_state::leaving) {
+        // A node that leaves would keep the lease from those that stay.
+        ask_for_lease(now, out);
+    } else if (has_roster()) {
+        leave_.is_blocked = !may_leave(last_round_.present, now);
+    }
     const bool is_idle = now >= next_.busy_until;
     if (is_idle) next_.own.reset();
     begin_round(now, out);

@@ -70,6 +70,12 @@ inline void split_brain_resolver::vote(const std::string& from, const roster_mes
     } else {
         next_.vote.accept(m.number, m.value);
         send(from, {.kind = roster_kind::accepted, .number = m.number}, out);
+        if (next_.own.has_value() || !has_roster() || m.value.find(from) != nullptr) return;
+        // The sender leaves, and may end at any moment. It has accepted this value before it has sent it. So this node
+        // can collect the other votes of the ballot, also where each quorum includes the sender.
+        next_.own.emplace(m.number, m.value).begin_phase_2();
+        next_.own->take_acceptance(from, m.number);
+        send(self_.name, m, out);
     }
 }
 

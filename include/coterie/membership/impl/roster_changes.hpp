@@ -4,6 +4,7 @@
 // Which changes of the roster `split_brain_resolver` proposes, and what it does with those that are chosen. A loser goes
 // in two steps. It is marked as down, and is dropped when it has had the time to stop.
 
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -67,6 +68,13 @@ inline roster split_brain_resolver::wanted_roster(steady_time now) {
 }
 
 inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
+    // A joiner may have withdrawn or restarted since its response. It would be a failed member from the start.
+    // An admission that this node has accepted must finish all the same.
+    std::erase_if(last_round_.joiners, [this](const auto& joiner) {
+        if (next_.vote.value.find(joiner.second) != nullptr) return false;
+        const std::optional<member> known = find_process(joiner.second);
+        return !known.has_value() || known->state() == member_state::left;
+    });
     // A node that cannot succeed would only disturb the attempts of others.
     detail::name_set side = last_round_.present;
     if (!has_roster()) {
@@ -78,12 +86,10 @@ inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
     if (wanted != roster_ || last_round_.has_unfinished_change) propose(std::move(wanted), out);
 }
 
-inline void split_brain_resolver::propose_to_leave(steady_time now, output& out) {
-    const bool is_busy = next_.own.has_value() || now < next_.busy_until;
-    if (is_busy || !is_quorum(this_round_.confirming, now)) return;
-    membership::roster wanted = roster_;
-    std::erase_if(wanted.members, [&](const roster_member& m) { return m.name == self_.name; });
-    if (rule_.survives(wanted, this_round_.confirming)) propose(std::move(wanted), out);
+inline void split_brain_resolver::remove_from_swim(const roster_member& m, steady_time now) {
+    if (!find_process(m).has_value()) return;
+    const bool is_known = swim_.remove(m.name, now, swim_out_).has_value();
+    COTERIE_ASSERT(is_known);
 }
 
 inline void split_brain_resolver::learn(const membership::roster& chosen, steady_time now,
@@ -93,6 +99,8 @@ inline void split_brain_resolver::learn(const membership::roster& chosen, steady
     const roster_member* const own = chosen.find(self_);
     if (own != nullptr && !own->is_down) {
         adopt(chosen, now, out);
+    } else if (state_ == resolver_state::leaving && has_roster()) {
+        if (!leave_.chosen.has_value()) leave_.chosen = chosen;
     } else if (own != nullptr || has_roster()) {
         const bool has_asked = state_ == resolver_state::leaving;
         stop(has_asked ? resolver_state::left : resolver_state::removed, now, out);
@@ -108,17 +116,14 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
                                         output& out) {
     if (!has_roster()) stop_at_ = saturating_add(now, self_.stop_after);
     const membership::roster before = std::exchange(roster_, chosen);
-    const auto remove_from_swim = [&](const roster_member& m) {
-        if (!find_process(m).has_value()) return;
-        const bool is_known = swim_.remove(m.name, now, swim_out_).has_value();
-        COTERIE_ASSERT(is_known);
-    };
     event removed{.what = resolver_event_kind::removed};
     for (const roster_member& m : before.members) {
         if (roster_.find(m) != nullptr) continue;
         removed.members.push_back(m.name);
         stopped_by_.erase(m.name);
-        remove_from_swim(m);
+        remove_from_swim(m, now);
+        // A member that leaves waits for this acknowledgement.
+        if (!m.is_down) send(m.name, {.kind = roster_kind::chosen, .value = roster_}, out);
     }
     event admitted{.what = resolver_event_kind::admitted};
     for (const roster_member& m : roster_.members) {
@@ -126,7 +131,7 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
         if (!m.is_down) continue;
         // The extra quarter covers a loser whose clock is slower than this one, and its time to end the process.
         stopped_by_.try_emplace(m.name, saturating_add(now, m.stop_after + m.stop_after / 4));
-        remove_from_swim(m);
+        remove_from_swim(m, now);
     }
     if (!removed.members.empty()) out.events.push_back(std::move(removed));
     if (!admitted.members.empty()) out.events.push_back(std::move(admitted));

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: BSL-1.0
+//
+// The drawn actions of operators find each of the resolver's mutants in mutants.txt.
+#include <cstdint>
+#include <string>
+
+#include "membership/resolver_operators.hpp"
+#include "support/catch.hpp"
+#include "support/mutants.hpp"
+
+namespace coterie::test {
+namespace {
+
+bool is_found(mutant name, const std::string& symptom) {
+    for (std::uint64_t run_seed = 1; run_seed <= 60; ++run_seed) {
+        const std::string problems =
+            with_mutant(name, [&] { return operated_resolvers(run_seed).run(); });
+        if (problems.contains(symptom)) return operated_resolvers(run_seed).run().empty();
+    }
+    return false;
+}
+
+TEST_CASE("drawn actions find the mutants of the resolver", "[slow]") {
+    CHECK(is_found("leaver_goes_unheard", "is stopped by others"));
+    CHECK(is_found("stop_stays_in_roster", "is stopped by others"));
+    CHECK(is_found("withdrawn_joiner_admitted", "is stopped by others"));
+    CHECK(is_found("takeover_before_must_stop", "works after the takeover"));
+}
+
+}  // namespace
+}  // namespace coterie::test

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSL-1.0
+//
+// `split_brain_resolver` under the drawn actions of operators. resolver_operators.hpp has the model.
+#include "membership/resolver_operators.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include <coterie/sim/fault_kind.hpp>
+
+#include "support/catch.hpp"
+#include "support/scenarios/seeds.hpp"
+
+namespace coterie::test {
+namespace {
+
+void run_operators(std::uint64_t count) {
+    using kind = sim::fault_kind;
+    std::map<kind, std::uint64_t> completed;
+    std::size_t takeovers = 0;
+    for (std::uint64_t run_seed = first_seed(); run_seed < first_seed() + count; ++run_seed) {
+        operated_resolvers cluster(run_seed);
+        const std::string problems = cluster.run();
+        INFO("seed " << run_seed << ": " << problems);
+        CHECK(problems.empty());
+        takeovers += cluster.takeovers();
+        for (const kind action :
+             {kind::stop, kind::leave, kind::upgrade, kind::downgrade, kind::disk_empty,
+              kind::disk_revert, kind::replace, kind::scale_up, kind::scale_down})
+            completed[action] += cluster.completed(action);
+    }
+    CHECK(takeovers > count);
+    for (const auto& action : completed) {
+        CAPTURE(action.first);
+        CHECK(action.second > 0);
+    }
+}
+
+TEST_CASE("the resolver keeps its guarantee under the actions of operators") { run_operators(60); }
+
+TEST_CASE("the resolver keeps its guarantee under the actions of operators, in 500 seeds",
+          "[.sweep]") {
+    run_operators(seeds_or(500));
+}
+
+}  // namespace
+}  // namespace coterie::test
