@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+#include <coterie/consensus/configuration.hpp>
 #include <coterie/coordination/client.hpp>
+#include <coterie/coordination/replicated_server.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/server.hpp>
 #include <coterie/core/clock.hpp>
@@ -181,4 +183,31 @@ TEST_CASE("clients and servers are ready only while the store has a majority") {
     CHECK(test::has_substring(s.results.at(1), "timed out: coordination"));
     CHECK(s.results.at(2) == "ok");
     CHECK(s.bench.events("y").empty());
+}
+
+TEST_CASE("a watch leaves a server that still runs outside its cluster") {
+    stopping_store s;
+    s.client("y").call(
+        [](coordination::client& c, steady_time now, coordination::client::output& out) {
+            c.watch({.key = "key"}, 0, now, out);
+        });
+    s.bench.run_for(seconds(1));
+    const auto keys_of = [&s](const std::string& name) {
+        return s.node(name).find<coordination::replicated_keys>("coordination-keys");
+    };
+    const std::string leader = GENERATE("s0", "s1");
+    keys_of(keys_of("s0")->protocol().log().leader())->transfer_to(leader, seconds(1), s.note());
+    s.bench.run_for(seconds(1));
+    SECTION("it is removed") {
+        keys_of(leader)->change_member(consensus::change_kind::remove, "s0", seconds(5), s.note());
+    }
+    SECTION("it is cut off") {
+        for (const char* peer : {"s1", "s2"})
+            s.bench.world().cut(s.bench.id(peer), s.bench.id("s0"));
+    }
+    s.bench.run_for(seconds(5));
+    s.client("x").commit({.then = {coordination::put("key", "value")}}, seconds(15), s.note());
+    s.bench.run_for(seconds(20));
+    CHECK(s.results.back() == "ok");
+    CHECK(s.bench.events("y").back().keys.size() == 1);
 }

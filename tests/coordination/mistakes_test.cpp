@@ -92,6 +92,8 @@ using namespace coterie::test;
 TEST_CASE("Each mistake in coordination is found, and nothing where there is none") {
     CHECK(find(20) == "");
     for (const mutant m : all_mutants) {
+        // These need an operator, so store_operators_test.cpp finds them.
+        if (std::string(m).starts_with("operated_")) continue;
         const std::string found = with_mutant(m, [] { return find(300); });
         std::printf("%-45s %s\n", m, found.c_str());
         INFO(m);

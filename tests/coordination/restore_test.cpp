@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <coterie/coordination/client.hpp>
 #include <coterie/coordination/configuration.hpp>
@@ -107,6 +108,24 @@ TEST_CASE("a restore ends the lease, so that no lock that was given back returns
     CHECK(again.is_restored);
     write(s, "other", 50);
     CHECK_FALSE(s.last(s.lock("gate")).is_restored);
+}
+
+TEST_CASE("a lease ends when another cluster renews it, but not when a server names none") {
+    scripted_store s;
+    const auto held = s.lock("door");
+    const auto renew_with = [&](const std::vector<coordination::key_value>& keys) {
+        s.script = [keys](const std::string&, const request& q) -> scripted_store::response {
+            if (q.what != request::renew) return {};
+            return coordination::reply{.lease = q.lease, .ttl = seconds(10), .keys = keys};
+        };
+        s.run_for(seconds(4));
+        return s.client.holds(held, s.now);
+    };
+    CHECK(renew_with({{.key = {}, .value = "cluster 1", .created = 0}}));
+    CHECK(renew_with({{.key = {}, .value = "cluster 1", .created = 7}}));
+    CHECK(renew_with({}));
+    CHECK_FALSE(renew_with({{.key = {}, .value = "cluster 1", .created = 9}}));
+    CHECK(test::has_substring(s.last(held).reason, "restored"));
 }
 
 TEST_CASE("a renewal with the revision of a replica that is behind costs no lock") {

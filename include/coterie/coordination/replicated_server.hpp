@@ -91,12 +91,19 @@ inline void pass_on(const server_event& e, hosted<server>& clients, hosted<repli
     });
 }
 
+/// Adds the id of the cluster to the response to a grant or a renewal. See session::check_cluster.
+inline reply with_cluster(reply answer, std::uint64_t cluster) {
+    if (answer.lease != 0)
+        answer.keys.push_back({.key = {}, .value = "cluster 1", .created = cluster});
+    return answer;
+}
+
 /// Tells a server what has become of it.
-inline void pass_back(const replicated_keys::event& e, const std::string& own, server& s,
-                      steady_time now, server::output& out) {
+inline void pass_back(const replicated_keys::event& e, const std::string& own,
+                      std::uint64_t cluster, server& s, steady_time now, server::output& out) {
     switch (e.what) {
         case consensus::replicated_event_kind::answered:
-            return s.applied(name_of_command(e.number), e.answer, out);
+            return s.applied(name_of_command(e.number), with_cluster(e.answer, cluster), out);
         case consensus::replicated_event_kind::lost:
             return s.applied(name_of_command(e.number), {.error = store_errc::no_answer}, out);
         case consensus::replicated_event_kind::readable:
@@ -105,6 +112,7 @@ inline void pass_back(const replicated_keys::event& e, const std::string& own, s
             return s.confirmed(name_of_read(e.number), false, out);
         case consensus::replicated_event_kind::applied: return s.changed(now, out);
         case consensus::replicated_event_kind::leader_changed:
+            s.set_has_leader(!e.node.empty());
             return s.look_after_leases(e.node == own, now);
         default: return;
     }
@@ -139,7 +147,7 @@ COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_serve
         });
     both.keys->on_event([both, own = node.name()](const replicated_keys::event& e) {
         both.clients->call([&](server& s, steady_time now, server::output& out) {
-            detail::pass_back(e, own, s, now, out);
+            detail::pass_back(e, own, both.keys->protocol().log().cluster_id(), s, now, out);
         });
     });
     return both;

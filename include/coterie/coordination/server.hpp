@@ -148,6 +148,8 @@ public:
     /// Sets whether this node ends leases. Only the leader does. It counts each lease from the beginning, so that none
     /// ends early.
     void look_after_leases(bool does, steady_time now);
+    /// Sets whether this node knows a leader. Without one it misses changes, so a quiet poll ends with `unavailable`.
+    void set_has_leader(bool has_leader) noexcept { has_leader_ = has_leader; }
 
     /// Takes the limits of the host. A response above them is replaced by the error `too_large`.
     void run_on(const host_traits& host) noexcept { host_ = host; }
@@ -193,6 +195,7 @@ private:
     std::uint64_t next_ = 1;
     std::uint64_t refused_ = 0;
     bool looks_after_leases_ = false;
+    bool has_leader_ = true;
     bool is_stopping_ = false;
     steady_time check_at_ = steady_time::max();
     steady_time polls_until_ = steady_time::max();
@@ -329,7 +332,9 @@ COTERIE_DETAIL_DECL void server::changed(steady_time now, output& out) {
         auto& [number, w] = *at++;  // finishing it erases it
         if (w.asked.what != request_kind::poll) continue;
         if (w.until <= now || keys().has_news(w.asked.keys, w.asked.revision)) {
-            finish(number, keys().read(w.asked), out);
+            const bool is_stale = w.until <= now && !has_leader_;
+            finish(number,
+                   is_stale ? reply{.error = store_errc::unavailable} : keys().read(w.asked), out);
             continue;
         }
         // What is no news now can be forgotten.

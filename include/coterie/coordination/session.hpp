@@ -179,6 +179,7 @@ private:
     [[nodiscard]] bool is_final(call& c, store_errc error) const noexcept;
     void retry_due(steady_time now);
     void check_revision(const call& c, const reply& answer, steady_time now);
+    void check_cluster(const reply& answer, steady_time now);
     void probe(steady_time now);
     [[nodiscard]] bool is_writing(std::uint64_t last_owner) const;
     /// Whether the server has shortened a lease so much that renewals would come too late.
@@ -233,6 +234,7 @@ private:
     std::uint64_t check_ =
         0;  // This read shows whether the store responds, and whether it has gone back.
     steady_time confirmed_at_ = steady_time::min();  // A request of this time has succeeded.
+    std::uint64_t cluster_ = 0;                      // It has granted the lease; 0: unknown.
     std::string reason_;
     retry::exponential_backoff<>::state_type poll_delays_{};
     steady_time check_at_ = steady_time::max();  // no call is due before
@@ -360,6 +362,7 @@ COTERIE_DETAIL_DECL void session::receive(const store_message& m, steady_time no
     if (done.asked.what == request_kind::poll) poll_delays_ = {};
     finish(question, done, m.answer, now);
     check_revision(done, m.answer, now);
+    check_cluster(m.answer, now);
     if (!queue_.empty()) want_lease(now);
 }
 
@@ -452,6 +455,7 @@ COTERIE_DETAIL_DECL void session::finish_grant(const call& c, reply answer, stea
         ++leases_;
         lease_.grant(answer.lease, answer.ttl, c.asked_at);
         newest_ = 0;
+        cluster_ = 0;
         return send_queued(now);
     }
     for (queued& q : std::exchange(queue_, {}))
@@ -475,6 +479,15 @@ COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& ans
         return abandon_lease(now);
     }
     probe(now);
+}
+
+/// Revisions hide a restore once they have passed the old ones. So a store on Raft names its cluster with each lease.
+COTERIE_DETAIL_DECL void session::check_cluster(const reply& answer, steady_time now) {
+    if (answer.lease == 0 || answer.keys.empty() || answer.keys[0].value != "cluster 1") return;
+    if (cluster_ == 0) cluster_ = answer.keys[0].created;
+    if (cluster_ == answer.keys[0].created) return;
+    reason_ = "the store was restored, and has another cluster id";
+    abandon_lease(now);
 }
 
 COTERIE_DETAIL_DECL void session::probe(steady_time now) {
