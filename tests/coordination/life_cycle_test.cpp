@@ -164,7 +164,7 @@ TEST_CASE("all servers stop in turn while clients still use them, and then the c
         s.bench.kill(name);
     }
     CHECK(s.stop("y") < seconds(10));
-    CHECK(s.stop("x") < seconds(10));
+    CHECK(s.stop("x") < seconds(1));
 }
 
 TEST_CASE("clients and servers are ready only while the store has a majority") {

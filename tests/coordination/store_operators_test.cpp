@@ -31,6 +31,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/sleeper.hpp>
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/explore.hpp>
 #include <coterie/sim/fault.hpp>
@@ -406,7 +407,9 @@ std::string operate_store(sim::seed_range seeds, coverage& seen) {
 
 void check_operated_store(std::uint64_t seeds) {
     coverage seen;
-    REQUIRE(operate_store({.first = 1, .count = seeds}, seen) == "");
+    const std::string report = operate_store({.first = 1, .count = seeds}, seen);
+    INFO(report);
+    REQUIRE(report.empty());
     for (const fault_kind kind : drawn_actions) CHECK(seen.actions[kind] > 0);
     CHECK(seen.commits > 20 * seeds);
     CHECK(seen.locks > 2 * seeds);
@@ -431,6 +434,6 @@ TEST_CASE("drawn actions find the mutants of stops and restores") {
                               "two holders"));
     CHECK(test::has_substring(find_by_operators("operated_stop_does_not_tell_holder", {1, 20}),
                               "is not told"));
-    CHECK(test::has_substring(find_by_operators("operated_restore_keeps_lease", {1, 20}),
+    CHECK(test::has_substring(find_by_operators("operated_restore_keeps_lease", {1, 60}),
                               "taken for ever"));
 }

@@ -206,11 +206,6 @@ private:
         steady_time due = steady_time::max();
     };
     using entries = std::map<std::uint64_t, entry>;
-    /// A stop waits neither for the calls that handlers make later, nor for a store whose servers have all failed.
-    struct stop_limits {
-        std::uint64_t last_call = 0;
-        std::uint64_t last_failover = 0;
-    };
 
     [[nodiscard]] const detail::lock_task* find_lock(std::uint64_t number) const {
         const auto at = tasks_.find(number);
@@ -244,7 +239,7 @@ private:
     std::set<std::pair<steady_time, std::uint64_t>> due_;  // tasks that wait for a time
     std::uint64_t lease_ = 0;                              // that the tasks know of
     std::uint64_t next_ = 1;
-    std::optional<stop_limits> stop_;
+    std::uint64_t stopped_before_ = 0;  // the first call after a stop has begun
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -282,7 +277,7 @@ COTERIE_DETAIL_DECL auto client::reschedule(entries::iterator at) -> entries::it
 COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output& out) {
     const std::uint64_t number = next_++;
     // A handler may campaign again at each last event, so a refusal by an event would loop.
-    if (stop_.has_value() && !std::holds_alternative<single_request>(t)) return number;
+    if (stopped_before_ != 0 && !std::holds_alternative<single_request>(t)) return number;
     advance(tasks_.emplace(number, entry{.what = std::move(t)}).first, now, out);
     settle(now, out);
     return number;
@@ -342,9 +337,7 @@ COTERIE_DETAIL_DECL std::uint64_t client::close(steady_time now, output& out) {
 
 COTERIE_DETAIL_DECL std::string client::continue_stop(const stop_progress& stop, steady_time now,
                                                       output& out) {
-    const stop_limits limits = stop_.value_or(
-        stop_limits{next_ - 1, session_.failovers_ + session_.options().servers.size()});
-    stop_ = limits;
+    if (stopped_before_ == 0) stopped_before_ = next_;
     const auto end_task = [&stop](auto& t, const detail::task_context& c) {
         if constexpr (requires { t.is_held(); }) {
             if (!t.is_held()) return t.stop(c);
@@ -355,9 +348,9 @@ COTERIE_DETAIL_DECL std::string client::continue_stop(const stop_progress& stop,
     };
     for (auto at = tasks_.begin(); at != tasks_.end();) at = with(at, now, out, end_task);
     settle(now, out);
-    const bool may_wait =
-        stop.stage == stop_stage::finishing && session_.failovers_ <= limits.last_failover;
-    return may_wait && session_.is_writing(limits.last_call) ? "changes are in flight" : "";
+    // It waits neither for the calls that handlers make later, nor for a store whose servers have all failed.
+    if (stop.stage != stop_stage::finishing || session_.is_unreachable()) return {};
+    return session_.is_writing(stopped_before_ - 1) ? "changes are in flight" : "";
 }
 
 COTERIE_DETAIL_DECL std::string client::why_not_ready(steady_time since, steady_time now,

@@ -182,6 +182,9 @@ private:
     void check_cluster(const reply& answer, steady_time now);
     void probe(steady_time now);
     [[nodiscard]] bool is_writing(std::uint64_t last_owner) const;
+    [[nodiscard]] bool is_unreachable() const noexcept {
+        return failovers_ - failovers_at_response_ >= options_.servers.size();
+    }
     /// Whether the server has shortened a lease so much that renewals would come too late.
     [[nodiscard]] bool is_too_short(std::chrono::nanoseconds ttl) const noexcept {
         return ttl / 2 < options_.lease.stop_time;
@@ -224,6 +227,7 @@ private:
     std::size_t server_ = 0;
     std::optional<std::size_t> failed_server_;
     std::uint64_t failovers_ = 0;
+    std::uint64_t failovers_at_response_ = 0;
     std::uint64_t next_question_;
     std::uint64_t sent_ = 0;
     std::uint64_t leases_ = 0;
@@ -359,6 +363,7 @@ COTERIE_DETAIL_DECL void session::receive(const store_message& m, steady_time no
     const std::uint64_t question = at->first;
     calls_.erase(at);
     reason_.clear();
+    failovers_at_response_ = failovers_;
     if (done.asked.what == request_kind::poll) poll_delays_ = {};
     finish(question, done, m.answer, now);
     check_revision(done, m.answer, now);
