@@ -144,17 +144,17 @@ TEST_CASE("a resolver whose process ends 100 ms after its host's must_stop stops
     check_each_strategy([](resolver_cluster& c, node_id size) {
         c.ends_processes = false;
         c.world.links().set_profile({.loss = 0.05});
-        host_at(c.world, 0).stop(seconds(5));
+        host_at(c.world, 0).leave(seconds(5));
         c.world.run_for(milliseconds(100));
         c.world.crash(0);
         return size - 1;
     });
 }
 
-TEST_CASE("all resolvers stop at once, and each gets must_stop once") {
+TEST_CASE("all resolvers leave at once, and each gets must_stop once") {
     check_each_strategy([](resolver_cluster& c, node_id size) {
         c.ends_processes = false;
-        for (node_id id = 0; id < size; ++id) host_at(c.world, id).stop(seconds(5));
+        for (node_id id = 0; id < size; ++id) host_at(c.world, id).leave(seconds(5));
         c.world.run_for(milliseconds(200));
         for (node_id id = 0; id < size; ++id) CHECK(has_stopped_cleanly(host_at(c.world, id)));
         CHECK(c.events_of(membership::resolver_event_kind::must_stop).size() == size);
@@ -179,11 +179,16 @@ TEST_CASE("a resolver that the others need after a crash") {
         CHECK(has_stopped_cleanly(node));
         CHECK(c.active() == node_ids{1});
     }
-    SECTION("stops after one roll call") {
-        node.stop(minutes(2));
-        c.world.run_for(seconds(4));
-        CHECK(has_stopped_cleanly(node));
-    }
+}
+
+TEST_CASE("nobody takes over early from a resolver whose host only stops") {
+    resolver_cluster c(seed(), membership::keep_majority{}, {.founders = 3});
+    REQUIRE(c.found());
+    host_at(c.world, 0).stop(seconds(5));
+    CHECK(has_stopped_cleanly(host_at(c.world, 0)));
+    c.world.run_for(seconds(30));
+    CHECK(c.events_of(membership::resolver_event_kind::must_stop).empty());
+    CHECK(c.events_of(membership::resolver_event_kind::removed).empty());
 }
 
 TEST_CASE("a resolver that is cut off while it leaves does not take the lease") {

@@ -22,7 +22,7 @@ bool is_found(mutant name, const std::string& symptom) {
 
 TEST_CASE("drawn actions find the mutants of the resolver", "[slow]") {
     CHECK(is_found("leaver_goes_unheard", "is stopped by others"));
-    CHECK(is_found("stop_stays_in_roster", "is stopped by others"));
+    CHECK(is_found("leave_stays_in_roster", "is stopped by others"));
     CHECK(is_found("withdrawn_joiner_admitted", "is stopped by others"));
     CHECK(is_found("takeover_before_must_stop", "works after the takeover"));
 }

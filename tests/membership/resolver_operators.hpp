@@ -169,7 +169,8 @@ private:
             then(is_clean);
         };
         const seconds limit(is_graceful_ ? 60 : 5);
-        if (is_leaving) return node.leave(limit, std::move(check));
+        // The page asks for `leave` before each restart. A plain stop counts as a crash.
+        if (is_leaving || is_graceful_) return node.leave(limit, std::move(check));
         node.stop(limit, std::move(check));
     }
 

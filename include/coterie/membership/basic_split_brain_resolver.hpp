@@ -72,7 +72,7 @@ public:
     [[nodiscard]] resolver_status status() const noexcept;
 
     /// Takes this node out of the roster. Stop its work first: the others take over without a wait. The event
-    /// `must_stop` follows when they no longer need this node. A host that stops or leaves makes this call.
+    /// `must_stop` follows when they no longer need this node. `host::leave` makes this call.
     void leave(steady_time now, output& out);
     /// Returns whether this node has stopped, and SWIM has told the others.
     [[nodiscard]] bool has_left() const noexcept { return swim_.has_left(); }
@@ -93,7 +93,7 @@ public:
     void tick(steady_time now, output& out);
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void met(const std::string& peer, steady_time now, output& out);
-    /// See `stop_progress`. In the last stage of any stop, the node reports `must_stop` and then leaves the roster.
+    /// See `stop_progress`. In the last stage of `host::leave`, the node reports `must_stop` and then leaves the roster.
     std::string continue_stop(const stop_progress& progress, steady_time now, output& out);
     /// See `host::wait_until_ready`. A node is ready while it is active.
     [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
@@ -124,7 +124,6 @@ private:
         steady_time began;
         std::optional<membership::roster> chosen;  // the first roster without this node
         detail::name_set adopters;                 // of that roster
-        bool is_blocked = false;                   // too few have responded for a whole round
     };
 
     static constexpr std::chrono::milliseconds time_to_withdraw{400};

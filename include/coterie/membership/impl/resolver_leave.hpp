@@ -32,10 +32,11 @@ inline void split_brain_resolver::leave(steady_time now, output& out) {
 inline std::string split_brain_resolver::continue_stop(const stop_progress& progress,
                                                        steady_time now, output& out) {
     if (progress.stage != stop_stage::departing) return {};
-    // The others take over at once, so a program that has not called `leave` itself must hear of it first.
-    if (state_ < resolver_state::leaving) tell_to_stop(out);
-    // A restart loses no data, and a broken cluster must be able to shut down.
-    if (leave_.is_blocked && !progress.is_leaving) stop_at_ = now;
+    // The others take over at once after a leave. A program that only stops its host may still be at work.
+    if (state_ < resolver_state::leaving) {
+        if (!progress.is_leaving) return {};
+        tell_to_stop(out);
+    }
     leave(now, out);
     if (!is_stopped()) return "waits to leave the roster" + describe_absent();
     std::string awaited = swim_.continue_stop(progress, now, swim_out_);

@@ -118,12 +118,8 @@ inline void split_brain_resolver::end_round(steady_time now, output& out) {
     } else if (waiting_.next_deadline().has_value()) {
         may_remove_ = false;
     }
-    if (state_ != resolver_state::leaving) {
-        // A node that leaves would keep the lease from those that stay.
-        ask_for_lease(now, out);
-    } else if (has_roster()) {
-        leave_.is_blocked = !may_leave(last_round_.present, now);
-    }
+    // A node that leaves would keep the lease from those that stay.
+    if (state_ != resolver_state::leaving) ask_for_lease(now, out);
     const bool is_idle = now >= next_.busy_until;
     if (is_idle) next_.own.reset();
     begin_round(now, out);
