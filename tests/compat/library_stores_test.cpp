@@ -21,6 +21,7 @@
 #include <coterie/core/record_log.hpp>
 #include <coterie/core/record_log_error.hpp>
 #include <coterie/replication/leader_follower.hpp>
+#include <coterie/replication/leader_follower_options.hpp>
 #include <coterie/replication/logged_store.hpp>
 
 #include "compat/library_cluster.hpp"
@@ -222,7 +223,9 @@ TEST_CASE("a host accepts the packet of each release's host, and sends the same"
         b.receive("a", channel::stream, packet);
         CHECK(follower->protocol().epoch() == 5);
         CHECK(follower->protocol().leader() == "a");
-        a.add("shipped", leader_follower({.name = "a", .members = {"a", "b"}}))
+        // In the other modes, a leader with an empty log sends its first entry only after all members have responded.
+        a.add("shipped", leader_follower({.name = "a", .members = {"a", "b"}},
+                                         {.mode = replication::shipping_mode::asynchronous}))
             .value()
             ->call([](auto& p, auto now, auto& out) { REQUIRE(p.lead(5, now, out).has_value()); });
         folder_host::run({&a});
