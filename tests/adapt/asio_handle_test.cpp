@@ -39,6 +39,7 @@
 #include "adapt/handled_node.hpp"
 #include "core/child.hpp"
 #include "support/catch.hpp"
+#include "support/ports.hpp"
 #include "support/tally.hpp"
 #include "support/temporary_folder.hpp"
 
@@ -188,6 +189,35 @@ TEST_CASE("another thread waits until a node is ready, and makes it leave", "[co
     CHECK(has_left == node->host().left_behind().empty());
     CHECK(node->stop(ample) == has_left);
     CHECK(why_not_ready(ample) == "the host was stopped");
+}
+
+TEST_CASE("a node is not ready before it has met a peer, unless its seed is itself") {
+    asio::io_context io;
+    const auto why_not_ready = [&](host& node, std::chrono::nanoseconds timeout) {
+        std::string text;
+        node.wait_until_ready(
+            timeout, [&](const auto& ready) { text = ready ? "ready" : ready.error().reason; });
+        while (text.empty()) io.run_one();
+        return text;
+    };
+    const std::string seed = test::reserve_address();
+    const std::string port = seed.substr(seed.rfind(':'));
+    const auto open_seed = [&] {
+        return adapt::asio_host::open(io, {.name = "a",
+                                           .listen = "0.0.0.0" + port,
+                                           .advertise = "localhost" + port,
+                                           .seeds = {seed},
+                                           .allow_open_network = true})
+            .value();
+    };
+    CHECK(why_not_ready(*open_seed(), ample) == "ready");
+
+    const auto joiner =
+        adapt::asio_host::open(io, {.name = "b", .listen = "127.0.0.1:0", .seeds = {seed}}).value();
+    CHECK(why_not_ready(*joiner, std::chrono::milliseconds(20)) ==
+          "the seed " + seed + " has not responded");
+    const auto running_seed = open_seed();
+    CHECK(why_not_ready(*joiner, ample) == "ready");
 }
 
 TEST_CASE("a host with its own thread reports exceptions", "[concurrent]") {

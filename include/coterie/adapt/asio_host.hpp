@@ -134,6 +134,7 @@ private:
         }
         void meet(peer_type& who, std::uint64_t boot) override {
             if (std::exchange(who.boot, boot) == boot) return;
+            self.has_met_peer_ = true;
             self.addresses_.meet(who);
             self.host::meet(std::string(who.name));
         }
@@ -173,6 +174,9 @@ private:
                      callback<void(const expected<void, record_log_error>&)> done) override;
     void on_storage_failure(const record_log_error& /*error*/) override { close_transport(); }
     void on_protocol_failure() override { close_transport(); }
+    [[nodiscard]] std::string why_transport_not_ready() const override {
+        return has_met_peer_ ? "" : seeds_.describe_awaited();
+    }
     [[nodiscard]] bool is_transport_drained(steady_time since) const override {
         return addresses_.is_idle() && streams_.is_drained(since);
     }
@@ -228,6 +232,7 @@ private:
     std::optional<asio::executor_work_guard<detail::strand>> writing_;  // keeps `run` waiting
     unsigned writes_ = 0;                                               // under way
 
+    bool has_met_peer_ = false;
     bool is_closed_ = false;
 
     std::map<std::string, std::shared_ptr<detail::call_mailbox>> mailboxes_;  // by protocol

@@ -271,6 +271,8 @@ private:
     virtual void expect_address_gossip() {}
     /// Reports that a protocol has thrown, and that the host has halted for this reason: the process must end.
     virtual void on_protocol_failure() {}
+    /// Returns what the node must hear from before its protocols can know their peers, or an empty text.
+    [[nodiscard]] virtual std::string why_transport_not_ready() const { return {}; }
     /// Returns false while a stop, which began at `since`, must wait for messages that are not sent yet.
     [[nodiscard]] virtual bool is_transport_drained(steady_time /*since*/) const { return true; }
     /// Reports that a stop has halted the host, which sends and receives nothing any more.

@@ -52,6 +52,7 @@ COTERIE_DETAIL_DECL void host::complete_ready_waits() {
         std::string missing = storage_problem();
         if (missing.empty() && !stop_reason_.has_value())
             missing = ask_protocols([&](auto& p) { return p.why_not_ready(wait.since); });
+        if (missing.empty()) missing = why_transport_not_ready();
 
         using error = call_error<nothing>;
         call_result<void, nothing> result;

@@ -46,6 +46,18 @@ public:
         }
     }
 
+    /// Names a seed that may be another node. Returns: an empty text if there is none.
+    [[nodiscard]] std::string describe_awaited() const {
+        for (const seed& s : seeds_) {
+            const bool leads_here =
+                !s.found.empty() &&
+                std::ranges::all_of(s.found, [this](const auto& at) { return is_own(at); });
+            if (!leads_here && s.address != net_.options().advertise)
+                return "the seed " + s.address + " has not responded";
+        }
+        return {};
+    }
+
 private:
     struct seed {
         std::string address;
@@ -55,6 +67,13 @@ private:
     };
 
     static constexpr std::size_t attempts_before_warning = 8;
+
+    [[nodiscard]] bool is_own(const udp::endpoint& at) const {
+        const udp::endpoint own = parse_endpoint(net_.options().listen).value_or(udp::endpoint());
+        if (!own.address().is_unspecified() || at.port() != own.port()) return at == own;
+        // A wildcard stands for the addresses of this machine, and only those can be bound.
+        return detail::bind(net_.on(), {at.address(), 0}, true).has_value();
+    }
 
     void greet(seed& s, steady_time now) {
         s.refresh_at = saturating_add(now, net_.options().silence);
