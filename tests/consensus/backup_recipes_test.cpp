@@ -169,6 +169,12 @@ TEST_CASE("A first voter is late") {
         check_awaits(c, "c", "a");
         c.start("a");
     }
+    SECTION("it comes with an empty disk, and another disk is lost too") {
+        for (const char* name : {"b", "c"}) {
+            c.wipe(name);
+            c.start(name);
+        }
+    }
     SECTION("the operator goes on without it, and adds it later") {
         c.on("a").call([](shared_numbers& replica, auto now, auto& out) {
             replica.with_log(now, out, [&](auto& log) {

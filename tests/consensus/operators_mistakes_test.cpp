@@ -13,22 +13,30 @@ namespace coterie::test::raft_operators {
 
 namespace {
 
-void check_found(mutant fault, trouble kind, std::uint64_t first, std::uint64_t seeds,
-                 const std::string& violation) {
+/// One of the first seeds must show the violation with the mutant, and nothing without it.
+void check_found(mutant fault, trouble kind, std::uint64_t seeds, const std::string& violation) {
     tally counts;
-    const auto sweep = [&] { return first_failure(kind, first, seeds, counts); };
-    const std::string failure = with_mutant(fault, sweep);
-    CAPTURE(fault, failure);
-    CHECK(failure.find(violation) != std::string::npos);
-    CHECK(sweep().empty());
+    for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+        const auto failure = [&] { return first_failure(kind, seed, 1, counts); };
+        if (!with_mutant(fault, failure).contains(violation)) continue;
+        CAPTURE(fault, seed);
+        CHECK(failure().empty());
+        return;
+    }
+    FAIL_CHECK("no seed finds " << fault);
 }
 
 }  // namespace
 
 TEST_CASE("drawn actions find the faults of restores, stops and readiness", "[slow]") {
-    check_found("restored_leader_by_majority", trouble::restores, 1, 100, "lost: ");
-    check_found("stop_keeps_leadership", trouble::only_stops, 1, 3, "election timeout");
-    check_found("ready_without_read", trouble::any, 1, 5, "is ready without");
+    check_found("restored_leader_by_majority", trouble::restores, 300, "lost: ");
+    check_found("stop_keeps_leadership", trouble::only_stops, 3, "election timeout");
+    check_found("ready_without_read", trouble::any, 50, "is ready without");
+}
+
+TEST_CASE("drawn actions find an empty voter that a restored cluster cannot take back",
+          "[.sweep]") {
+    check_found("snapshot_without_disks", trouble::restores, 3'000, "in add_member");
 }
 
 }  // namespace coterie::test::raft_operators

@@ -87,8 +87,7 @@ inline sim::nemesis_profile draw_profile(trouble kind, rng& random) {
     if (kind == trouble::restores) {
         profile.between = milliseconds(250);
         w.partition = 16;
-        w.restore = 1;
-        w.disk_empty = 2;
+        w.restore = w.disk_empty = 4;
     }
     if (kind != trouble::any) return profile;
 

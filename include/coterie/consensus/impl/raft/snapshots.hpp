@@ -27,6 +27,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -95,6 +96,14 @@ std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, output& out) {
+    // A node that was cut off with a snapshot that names no disks would not recognize its cluster once that has an id.
+    // So it waits for a later snapshot, unless the entry with the disks cannot commit without it.
+    if (disk_ != 0 && members_.disks.empty()) {
+        quorum::node_set with_state;
+        for (unsigned i = 0; i < peers_.size(); ++i)
+            if (peers_[i].next >= log_.first()) with_state.insert(i);
+        if (quorums_.is_commit_quorum(with_state)) return;
+    }
     peer_progress& p = peers_[peer];
     if (!p.was_heard) return;  // who is not there needs none
     // It has lost the race with the log after its last snapshot.
