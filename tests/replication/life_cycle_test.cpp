@@ -6,19 +6,25 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/replication/follow_members.hpp>
+#include <coterie/replication/memory_store.hpp>
+#include <coterie/replication/replicated_map.hpp>
+#include <coterie/replication/store_driver.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
 #include "replication/clustered_world.hpp"
+#include "replication/map_cluster.hpp"
 #include "replication/replicator_cluster.hpp"
 #include "support/catch.hpp"
 
@@ -155,6 +161,42 @@ TEST_CASE("a map node is ready with its ranges, a working store and a quorum") {
         disk.set_profile(working);
         CHECK(readiness(c.world, 0) == "ready");
     }
+}
+
+TEST_CASE("a disk that was full during a change of the ring does not count as a new one") {
+    std::optional<clustered_world::change_result> result;
+    clustered_world c({"a", "b", "c", "d"});
+    c.crash("c");
+    c.begin_change("b", {"a", "b", "c"}, result);
+    c.world.run_for(seconds(10));
+    const auto complete = c.store_of("a").complete;
+    auto& disk = c.world.at(0).disk();
+    disk.set_profile({.capacity = 0});
+    c.start_load(milliseconds(10));
+    c.world.run_for(seconds(1));
+    c.stop_load();
+    CHECK_ENDS(readiness(c.world, 0), "the store is full or has failed");
+    disk.set_profile({});
+    c.world.run_for(seconds(10));
+    c.start("a");
+    c.world.run_for(minutes(1));
+    CHECK(c.store_of("a").complete >= complete);
+}
+
+TEST_CASE("a map whose store has not synced is not ready, and its stop says so") {
+    using names = replication::replicated_map<std::string, test::text>;
+    sim::world world(1);
+    sim::host_network net(world);
+    net.add("a", [](host& node) {
+        auto& map = *node.add("names", names(node, test::ring_of({"a"}, 1))).value();
+        const auto wait_for_sync = [&node](callback<void()> then) {
+            node.after(minutes(1), std::move(then));
+        };
+        map.on_event(replication::store_driver(
+            map, replication::memory_store<std::string, test::text>(), {}, wait_for_sync));
+    });
+    CHECK(readiness(world, 0) == "names: the store has not synced its ranges");
+    CHECK(stop(world, {0}) == "names: the store has not synced all writes");
 }
 
 TEST_CASE("a whole cluster of replicators stops quickly") {

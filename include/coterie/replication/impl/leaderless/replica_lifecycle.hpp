@@ -219,11 +219,16 @@ std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since
         token = ring.same_until(token) + 1;
     } while (token != 0);
 
+    // An operator may now destroy the disk from which the keys were copied.
+    if (std::ranges::any_of(unsynced_, [](const held_answer& a) { return a.to.empty(); }))
+        return "the store has not synced its ranges";
+
     // A change of the ring resets the comparisons, and must not make all nodes unready at once.
     const bool is_serving = was_ready_ && std::ranges::all_of(ranges_.all(), [](const auto& r) {
                                 return r.is_complete || r.is_new;
                             });
     if (!compares() || is_serving) return {};
+    if (blocked_.has_missing()) return "waits for keys that are blocked";
     const std::string awaited = ranges_.request_quorum(responds);
     was_ready_ = awaited.empty() && ranges_.size() > 0;
     if (awaited.empty()) return {};
@@ -247,7 +252,6 @@ void basic_replica<Key, Value, Mistakes>::probe_replicas(steady_time since, stea
     // A node that is not ready may get no further write, which would show that its disk works again.
     if (errors_overcome_ == disk_errors() || is_syncing_) return;
     errors_before_probe_ = disk_errors();
-    if (compares()) tell_ready(out);
     ask({.action = store_action::set_mark, .token = marked_}, {.what = purpose::other}, out);
     begin_sync(out);
 }

@@ -115,7 +115,7 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what <= purpose::update || t.what == purpose::fetch) refuse(t.from, t.request, why, out);
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
-    if (t.what == purpose::other) marked_ = 0;
+    if (t.what == purpose::other) is_mark_unwritten_ = true;
     if (t.what == purpose::mark) on_mark(detail::incomplete_mark);
     if (t.what == purpose::copy) on_copied(t, failure, now, out);
     if (t.what == purpose::scan) on_scanned(t, result, out);
@@ -150,7 +150,8 @@ void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> resu
     for (auto a = unsynced_.begin(); a != end; ++a) {
         if (a->to.empty()) {
             if (!result.has_value()) {
-                told_ready_ = marked_ = 0;  // it tries once more
+                told_ready_ = 0;  // it tries once more
+                is_mark_unwritten_ = true;
             } else if (a->ready_for == view_.number()) {
                 counts_.ready_for = a->ready_for;
                 out.events.push_back({.event = ready_for_change{a->ready_for}});

@@ -81,7 +81,8 @@ void basic_replica<Key, Value, Mistakes>::update_mark(bool is_complete, output& 
     // No view is older than the first, and a store without a mark may still be started with `is_new_cluster`.
     if (marked_ == 0 && !is_complete && view_.number() <= 1) return;
     const std::uint64_t mark = marks_.make(is_complete);
-    if (std::exchange(marked_, mark) == mark) return;
+    if (std::exchange(marked_, mark) == mark && !is_mark_unwritten_) return;
+    is_mark_unwritten_ = false;
     ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
     unsynced_.push_back({.to = {}, .what = {}});
     begin_sync(out);

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// A clustered map under the actions of an operator, who follows docs/clustered-map.md.
+//
+// Each operation writes a new key to two disks, and reads an earlier one. No read may miss an acknowledged write.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/callback.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/replication/clustered_map.hpp>
+#include <coterie/replication/logged_store.hpp>
+#include <coterie/replication/store_driver.hpp>
+#include <coterie/sim/disk.hpp>
+#include <coterie/sim/fault_kind.hpp>
+#include <coterie/sim/fault_script.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/procedures.hpp>
+#include <coterie/sim/test.hpp>
+#include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
+
+#include "replication/map_cluster.hpp"
+#include "replication/operator_runs.hpp"
+
+namespace coterie::test {
+
+class operated_map {
+public:
+    static sim::test_options options(std::uint64_t seed) { return operator_runs::options_of(seed); }
+
+    explicit operated_map(sim::trial& run) : run_(run), random_(run.world.seed(), "requests") {}
+
+    /// Returns the number of acknowledged writes.
+    std::uint64_t play() {
+        sim::procedures& steps = run_.operators.steps;
+        steps.allows = [this](const sim::fault& f) { return allows(f); };
+        steps.repair = [](sim::node& /*repaired*/, const sim::step_done& done) { done(); };
+        steps.add_member = [this](sim::node& /*added*/, const sim::step_done& done) {
+            change_ring(run_.operators.members(), done);
+        };
+        steps.remove_member = [this](sim::node& removed, const sim::step_done& done) {
+            std::vector<std::string> others = run_.operators.members();
+            // One change takes a dead node out, and its replacement in.
+            if (std::erase(others, removed.name()) == 0) return done();
+            change_ring(others, done);
+        };
+        steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
+            stop(run_.program<sim::host>(n.id()), is_leaving, std::move(done));
+        };
+        run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
+        run_.run_for(std::chrono::seconds(5));
+        run_.play(
+            [this](trace::node_id id, int number) { operate(run_.world.at(id).name(), number); });
+
+        found_ = 0;
+        for (const std::string& key : acknowledged_)
+            read(nodes_.at(any_of(run_.operators.members())), key);
+        run_.operators.for_each_host([this](host& node) {
+            node.wait_until_ready(std::chrono::seconds(1), [this](const auto& result) {
+                if (!result) run_.fail("not ready in the calm: " + result.error().reason);
+            });
+        });
+        run_.run_for(std::chrono::seconds(2));
+        run_.expect(found_ == acknowledged_.size(), "a read fails in the calm");
+        return acknowledged_.size();
+    }
+
+private:
+    using cluster = replication::clustered_map<std::string, text>;
+
+    const std::string& any_of(const std::vector<std::string>& some) {
+        return some[static_cast<std::size_t>(uniform_below(random_, some.size()))];
+    }
+
+    bool allows(const sim::fault& f) {
+        if (f.kind == sim::fault_kind::disk_revert) restored_.insert(f.node);
+        return f.kind != sim::fault_kind::scale_down || run_.operators.members().size() > 3;
+    }
+
+    void start(sim::host& node) {
+        nodes_.erase(node.name());
+        supervise(node);
+        replication::clustered_map_options chosen;
+        chosen.members.contacts = run_.operators.members();
+        chosen.map.copies.is_restored = restored_.contains(node.name());
+        if (run_.operators.is_upgraded(node.name())) {
+            chosen.map.copies.page = 16;
+            chosen.map.copies.sync_interval = std::chrono::seconds(10);
+        }
+        auto store = replication::logged_store<std::string, text, sim::disk>::open(
+            node.machine().disk(), "store");
+        if (!store) return run_.world.crash(node.machine().id());
+        const auto added = cluster::add(node, "map", ring_of(run_.names), chosen);
+        if (!added) return run_.world.crash(node.machine().id());
+        const auto wait_for_sync = [&node](callback<void()> then) {
+            node.after(node.machine().disk().draw_sync_time(), std::move(then));
+        };
+        added->map().on_event(
+            replication::store_driver(added->map(), *std::move(store), {}, wait_for_sync));
+        nodes_.emplace(node.name(), *added);
+        if (!chosen.map.copies.is_restored) return;
+        node.wait_until_ready(std::chrono::hours(1), [&](const auto& result) {
+            if (result) restored_.erase(node.name());
+        });
+    }
+
+    /// A log that has failed must be opened again.
+    void supervise(sim::host& node) {
+        node.after(std::chrono::seconds(1), [&] {
+            if (nodes_.at(node.name()).map().protocol().status().copies.store_failures == 0)
+                return supervise(node);
+            run_.world.crash(node.machine().id());
+        });
+    }
+
+    /// A change is over when each node has the new ring and is ready. One that was down must recover its ranges first.
+    void change_ring(const std::vector<std::string>& names, const sim::step_done& done) {
+        const std::chrono::seconds timeout(5);
+        const auto awaited = std::make_shared<std::size_t>(names.size());
+        const auto on_ready = [awaited, done](const auto& result) {
+            done(result && --*awaited == 0);
+        };
+        run_.operators.for_each_host([&](host& node) {
+            if (!nodes_.contains(node.name()) || std::ranges::count(names, node.name()) == 0)
+                return;
+            const auto on_changed = [&node, timeout, on_ready](const auto& view) {
+                if (view) node.wait_until_ready(timeout, on_ready);
+            };
+            nodes_.at(node.name()).ring().change(ring_of(names), timeout, on_changed);
+        });
+    }
+
+    /// A leave may fail without a fault, because the replicas of a hint may all be stopped.
+    void stop(host& node, bool is_leaving, callback<void(bool)> done) {
+        const std::chrono::seconds limit(5);
+        if (is_leaving) return node.leave(limit, std::move(done));
+        node.stop(limit, [&, done = std::move(done)](bool is_clean) mutable {
+            const bool is_handing_off = node.left_behind().ends_with("not handed off");
+            if (operator_runs::is_healthy(run_.world.seed()) && !is_handing_off)
+                run_.expect(is_clean, "a healthy stop fails: " + node.left_behind());
+            done(is_clean);
+        });
+    }
+
+    void operate(const std::string& name, int number) {
+        if (!nodes_.contains(name)) return;
+        const cluster& through = nodes_.at(name);
+        if (!acknowledged_.empty()) {
+            read(through, acknowledged_.back());
+            read(through, any_of(acknowledged_));
+        }
+        const std::string key = std::to_string(number);
+        through.map().write(key, key, {.dw = 2}, std::chrono::seconds(1),
+                            [this, key](const auto& result) {
+                                if (result) acknowledged_.push_back(key);
+                            });
+    }
+
+    void read(const cluster& through, const std::string& key) {
+        through.map().read(key, std::chrono::seconds(1), [this, key](const auto& result) {
+            if (!result) return;
+            ++found_;
+            run_.expect(result->value() != nullptr && *result->value() == key,
+                        "a read misses an acknowledged write: " + key);
+        });
+    }
+
+    sim::trial& run_;
+    rng random_;
+    std::map<std::string, cluster> nodes_;
+    std::set<std::string> restored_;
+    std::vector<std::string> acknowledged_;
+    std::size_t found_ = 0;
+};
+
+}  // namespace coterie::test

@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Replicators under the actions of an operator: with and without storage, with listed peers and with SWIM.
+//
+// The model knows which nodes hold each update. An acknowledged update must survive, unless a fault has destroyed its
+// last replica or a stop has reported a failure. In the end, each value must be the effect of the surviving updates.
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include <coterie/causality/replica_id.hpp>
+#include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/host.hpp>
+#include <coterie/core/random.hpp>
+#include <coterie/crdt/fields.hpp>
+#include <coterie/crdt/g_set.hpp>
+#include <coterie/crdt/or_map.hpp>
+#include <coterie/crdt/or_set.hpp>
+#include <coterie/crdt/pn_counter.hpp>
+#include <coterie/membership/swim.hpp>
+#include <coterie/replication/follow_members.hpp>
+#include <coterie/sim/fault_kind.hpp>
+#include <coterie/sim/fault_script.hpp>
+#include <coterie/sim/host.hpp>
+#include <coterie/sim/test.hpp>
+#include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
+
+#include "replication/operator_runs.hpp"
+
+namespace coterie::test {
+
+struct operated_value {
+    crdt::g_set<int> updates;
+    crdt::or_set<int> items;
+    crdt::pn_counter<> total;
+    crdt::or_map<int, crdt::pn_counter<>> counts;
+    COTERIE_CRDT_FIELDS(updates, items, total, counts)
+};
+
+class operated_replicators {
+public:
+    static sim::test_options options(std::uint64_t seed) {
+        sim::test_options chosen = operator_runs::options_of(seed);
+        // In memory, a crash is the action `disk_empty`, of which the model hears.
+        sim::fault_weights& weights = chosen.faults.weights;
+        if (!is_durable(seed)) weights.disk_empty += std::exchange(weights.crash, 0U);
+        return chosen;
+    }
+
+    explicit operated_replicators(sim::trial& run)
+        : run_(run), seed_(run.world.seed()), random_(seed_, "updates") {}
+
+    /// Returns the number of acknowledged updates.
+    std::uint64_t play() {
+        auto& steps = run_.operators.steps;
+        steps.max_running = 2;
+        steps.allows = [this](const sim::fault& f) { return allows(f); };
+        steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
+            stop(n.id(), is_leaving, std::move(done));
+        };
+        run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
+        run_.run_for(std::chrono::seconds(3));
+        run_.play([this](trace::node_id id, int /*number*/) { update(id); });
+        // SWIM tries only now and then to reach the members that it has given up.
+        run_.run_for(std::chrono::minutes(1));
+        run_.operators.for_each_host([this](host& node) { check(node); });
+        return acknowledged_.size();
+    }
+
+private:
+    using replicator = replication::replicator<operated_value>;
+    struct node_model {
+        std::set<int> held;
+        std::set<int> made;  // since its start
+        bool is_ready = false;
+        bool is_stopping = false;
+        bool is_retiring = false;
+
+        [[nodiscard]] bool stays() const { return is_ready && !is_stopping && !is_retiring; }
+    };
+    static constexpr int keys = 3;
+
+    static bool is_durable(std::uint64_t seed) { return seed % 3 != 0; }
+    [[nodiscard]] bool has_swim() const { return seed_ % 7 >= 2; }
+    [[nodiscard]] std::ptrdiff_t count_others(const std::string& name, auto is_counted) {
+        return std::ranges::count_if(run_.operators.members(), [&](const std::string& other) {
+            return other != name && is_counted(nodes_[other]);
+        });
+    }
+
+    void start(sim::host& node) {
+        // A script may also restart a node that is up.
+        if (!is_durable(seed_)) destroy(node.name());
+        replication::replicator_options chosen{.is_durable = is_durable(seed_)};
+        if (!has_swim()) chosen.peers = run_.operators.members();
+        if (run_.operators.is_upgraded(node.name())) {
+            chosen.snapshot_after_bytes = 500;
+            chosen.exchange.max_part_bytes = 500;
+        }
+        const auto added = node.add("value", replicator(chosen));
+        // The disk may be failing.
+        if (!added) return node.after({}, [&] { run_.world.crash(node.machine().id()); });
+        hosted<replicator>& replica = **added;
+        if (has_swim())
+            replication::follow_members(node, replica, {.contacts = run_.operators.members()})
+                .value();
+
+        node_model& model = nodes_[node.name()];
+        model = {.held = {}, .made = {}, .is_retiring = model.is_retiring};
+        const auto hold = [&model](const operated_value& /*all*/, const operated_value& delta) {
+            for (const int number : delta.updates) model.held.insert(number);
+        };
+        hold({}, replica.state());
+        replica.on_change(hold);
+        follow_deployment(node, replica);
+        check_readiness(node, model);
+    }
+
+    /// The operator tells each node of the new names, and of those that are gone for good.
+    void follow_deployment(host& node, hosted<replicator>& replica) {
+        const auto& members = run_.operators.members();
+        for (const auto& [name, model] : nodes_) {
+            if (std::ranges::count(members, name) == 0) {
+                replica.remove_peer(name);
+            } else if (!has_swim() && std::ranges::count(run_.names, name) == 0) {
+                replica.add_peer(name);
+            }
+        }
+        node.after(std::chrono::seconds(1), [&] { follow_deployment(node, replica); });
+    }
+
+    /// A ready node has at least what all ready nodes had at its start.
+    void check_readiness(host& node, node_model& model) {
+        std::set<int> common;
+        const auto ready = count_others(node.name(), [](const auto& n) { return n.is_ready; });
+        for (const int number : acknowledged_) {
+            const auto holds = [number](const auto& n) {
+                return n.is_ready && n.held.contains(number);
+            };
+            if (ready > 0 && count_others(node.name(), holds) == ready) common.insert(number);
+        }
+        node.wait_until_ready(std::chrono::hours(1), [&, common](const auto& result) {
+            if (!result) return;
+            model.is_ready = true;
+            for (const int number : common)
+                run_.expect(model.held.contains(number) || destroyed_.contains(number),
+                            "ready without the data: " + node.name());
+        });
+    }
+
+    /// The operator keeps one ready node, and waits for each started node before it takes the next one away.
+    bool allows(const sim::fault& f) {
+        using kind = sim::fault_kind;
+        if (f.kind == kind::scale_up || f.kind == kind::disk_copy) return true;
+        if (count_others(f.node, [](const auto& n) { return n.stays(); }) == 0) return false;
+        node_model& model = nodes_[f.node];
+        if (f.kind == kind::disk_empty || f.kind == kind::disk_revert || f.kind == kind::replace) {
+            destroy(f.node);
+            return true;
+        }
+        if (count_others(f.node, [](const auto& n) { return !n.is_ready; }) > 0) return false;
+        if (!model.stays()) return false;
+        model.is_stopping = true;
+        model.is_retiring = f.kind == kind::scale_down;
+        return true;
+    }
+
+    void destroy(const std::string& name) {
+        for (const int number : std::exchange(nodes_[name].held, {})) {
+            const auto keeps = [number](const auto& n) {
+                return !n.is_stopping && n.held.contains(number);
+            };
+            if (count_others(name, keeps) == 0) destroyed_.insert(number);
+        }
+        nodes_[name].is_ready = false;
+    }
+
+    void stop(trace::node_id id, bool is_leaving, callback<void(bool)> done) {
+        host& node = run_.program<sim::host>(id);
+        if (!node.runs<replicator>("value")) return done(false);
+        nodes_[node.name()].is_stopping = true;
+        if (bernoulli(random_, 0.7)) update(id);
+        auto ended = [&, is_leaving, done = std::move(done)](bool is_clean) mutable {
+            check_stop(node, is_leaving, is_clean);
+            done(is_clean);
+        };
+        const std::chrono::seconds limit(5);
+        if (is_leaving) return node.leave(limit, std::move(ended));
+        // Programs of 0.3.0 tell SWIM themselves.
+        if (has_swim() && bernoulli(random_, 0.5)) {
+            node.find<membership::swim>("members")->call(
+                [](auto& swim, steady_time now, auto& out) { swim.leave(now, out); });
+        }
+        node.stop(limit, std::move(ended));
+    }
+
+    void check_stop(const host& node, bool is_leaving, bool is_clean) {
+        node_model& model = nodes_[node.name()];
+        if (!is_clean) {
+            run_.expect(!operator_runs::is_healthy(seed_),
+                        "a healthy stop fails: " + node.left_behind());
+            if (!is_durable(seed_)) destroy(node.name());
+            return;
+        }
+        for (const int number : is_leaving || !is_durable(seed_) ? model.held : model.made) {
+            const auto holds = [number](const auto& n) { return n.held.contains(number); };
+            run_.expect(!must_survive(number) || count_others(node.name(), holds) > 0,
+                        "a stop succeeds with the only replica: " + node.name());
+        }
+        if (!is_durable(seed_) || model.is_retiring) model.held.clear();
+        if (!is_durable(seed_)) model.is_ready = false;
+    }
+
+    [[nodiscard]] bool must_survive(int number) const {
+        return acknowledged_.contains(number) && !destroyed_.contains(number);
+    }
+
+    void update(trace::node_id id) {
+        const host& node = run_.program<sim::host>(id);
+        if (!node.runs<replicator>("value")) return;
+        const int number = ++last_number_;
+        const int earlier = uniform_between(random_, 0, number - 1);
+        const auto change = [=, this](operated_value& value, causality::replica_id me) {
+            const auto count = [&](auto& counter) { return counter.increment(me, number); };
+            if (value.items.contains(earlier)) removed_by_[number] = earlier;
+            value.items.remove(me, earlier);
+            value.updates.add(number);
+            run_.expect(value.items.add(me, number) && count(value.total) &&
+                            value.counts.update(me, number % keys, count),
+                        "an update fails");
+        };
+        nodes_[node.name()].made.insert(number);
+        node.find<replicator>("value")->update(
+            change, {.replicas = bernoulli(random_, 0.2) ? 2U : 1U}, std::chrono::seconds(2),
+            [this, number](const auto& result) {
+                if (result) acknowledged_.insert(number);
+            });
+    }
+
+    void check(const host& node) {
+        const operated_value& value = node.find<replicator>("value")->state();
+        run_.expect(nodes_[node.name()].is_ready, "never ready: " + node.name());
+        for (const int number : acknowledged_)
+            run_.expect(value.updates.contains(number) || !must_survive(number),
+                        "an acknowledged update is lost: " + std::to_string(number));
+        std::set<int> items(value.updates.begin(), value.updates.end());
+        run_.expect(count_others(node.name(), [&](const auto& n) { return n.held != items; }) == 0,
+                    "the replicas differ");
+
+        std::int64_t total = 0;
+        std::map<int, std::int64_t> counts;
+        for (const int number : value.updates) {
+            items.erase(removed_by_[number]);
+            total += number;
+            counts[number % keys] += number;
+        }
+        run_.expect(std::set<int>(value.items.begin(), value.items.end()) == items,
+                    "the set is wrong");
+        run_.expect(value.total.value() == total, "the counter is wrong");
+        for (const auto& [key, count] : counts) {
+            const auto found = value.counts.find_or_default(key);
+            run_.expect(found.value() == count, "a counter of the map is wrong");
+        }
+    }
+
+    sim::trial& run_;
+    std::uint64_t seed_;
+    rng random_;
+    std::map<std::string, node_model> nodes_;
+    std::set<int> acknowledged_;
+    std::set<int> destroyed_;
+    std::map<int, int> removed_by_;
+    int last_number_ = 0;
+};
+
+}  // namespace coterie::test
