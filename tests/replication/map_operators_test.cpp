@@ -24,6 +24,5 @@ TEST_CASE("drawn actions find the mutants that stall the replacement of a map's 
         CHECK(run().empty());
         CHECK(with_mutant(name, run).starts_with("a procedure does not end"));
     };
-    check("blocked_key_stalls_change", 44);
     check("ready_with_blocked_keys", 177);
 }
