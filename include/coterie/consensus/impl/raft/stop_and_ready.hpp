@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -69,7 +70,7 @@ std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
     if (peers_[best].was_heard) {
         stopping_.asked.insert(static_cast<unsigned>(best));
         stopping_.asked_at = now;
-        (void)transfer_to(peers_[best].name, now, out);
+        std::ignore = transfer_to(peers_[best].name, now, out);
     }
     return peers_[best].name + " has not taken over the leadership";
 }
