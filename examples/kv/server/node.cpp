@@ -71,6 +71,8 @@ using coterie::adapt::log_level;
 constexpr rlim_t files_of_node = 640;
 // A founder with an empty disk must be reached before it founds again: see founding_guard.hpp.
 constexpr auto longest_reconnect = 500ms;
+// This outlasts the connect timeout, so that messages for a dead peer do not count as left behind.
+constexpr auto stop_limit = 6s;
 constexpr auto quiet_opening = 2s;  // Opening the keys is logged after this time.
 
 /// Tells whoever runs the node. A log that is full, or that nobody reads any more, ends no node.
@@ -377,7 +379,7 @@ int run_node(node_options options) {
             (*commands)->stop();
             members->announce_stop();
             // The node keeps its folder and its vote, so it does not `leave`. The host logs what is left behind.
-            node.stop(5s);
+            node.stop(stop_limit);
         });
     });
     node.on_failure([&](const std::string& why) {
