@@ -177,13 +177,16 @@ class BackupTest(unittest.TestCase):
         # The restored cluster does not begin, because its c has never run.
         self.kill("b")
         start_restored("b")
+        wait_until(lambda: self.field("c", "role") != b"leader", "the old cluster had no leader")
         for line in "it waits for c\n", "c belongs to another cluster: keep that folder":
             wait_until(lambda: line in self.kv(1, "status", at="b"), f"kv status said {line}")
 
         # Now it counts on another disk of c.
         self.kill("c")
         start_restored("c")
-        wait_until(lambda: self.field("c", "cluster_id") not in (b"", b"0"), "the restored cluster had an id")
+        for name in "abc":
+            wait_until(lambda: self.field(name, "cluster_id") not in (b"", b"0"), f"{name} had the new cluster's id")
+        self.wait_for_cluster("abc")
         self.kill("c")
         self.start("c", "abc")
         self.wait_until_foreign("c", at="b")
