@@ -235,8 +235,8 @@ private:
     std::uint64_t next_lane_ = 0;
     std::uint64_t highest_ = 0;
     std::uint64_t newest_ = 0;  // It is the largest revision since the lease was granted.
-    std::uint64_t check_ =
-        0;  // This read shows whether the store responds, and whether it has gone back.
+    // This read shows whether the store responds, and whether it has gone back.
+    std::uint64_t check_ = 0;
     steady_time confirmed_at_ = steady_time::min();  // A request of this time has succeeded.
     std::uint64_t cluster_ = 0;                      // It has granted the lease; 0: unknown.
     std::string reason_;
