@@ -94,7 +94,7 @@ inline void pass_on(const server_event& e, hosted<server>& clients, hosted<repli
 /// Adds the id of the cluster to the response to a grant or a renewal. See session::check_cluster.
 inline reply with_cluster(reply answer, std::uint64_t cluster) {
     if (answer.lease != 0)
-        answer.keys.push_back({.key = {}, .value = "cluster 1", .created = cluster});
+        answer.keys.push_back({.key = {}, .value = cluster_entry, .created = cluster});
     return answer;
 }
 

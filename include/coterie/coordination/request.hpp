@@ -164,6 +164,14 @@ struct store_message {
     }
 };
 
+namespace detail {
+
+/// A reply about a lease may have one entry in `keys` with this value, whose `created` is the id of the Raft cluster. The
+/// number is the version of that entry. Clients of 0.3.0 ignore it, whereas they would refuse a new field.
+inline constexpr const char* cluster_entry = "cluster 1";
+
+}  // namespace detail
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::coordination
 
 /// Encodes the kind, and then the fields that this kind has.

@@ -488,7 +488,8 @@ COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& ans
 
 /// Revisions hide a restore once they have passed the old ones. So a store on Raft names its cluster with each lease.
 COTERIE_DETAIL_DECL void session::check_cluster(const reply& answer, steady_time now) {
-    if (answer.lease == 0 || answer.keys.empty() || answer.keys[0].value != "cluster 1") return;
+    if (answer.lease == 0 || answer.keys.empty() || answer.keys[0].value != detail::cluster_entry)
+        return;
     if (cluster_ == 0) cluster_ = answer.keys[0].created;
     if (cluster_ == answer.keys[0].created) return;
     reason_ = "the store was restored, and has another cluster id";
