@@ -174,11 +174,6 @@ public:
         const held_range* const r = at(token);
         return r != nullptr && r->is_new;
     }
-    /// Whether the change that is under way makes this node copy the range of a token.
-    [[nodiscard]] bool is_moving(std::uint64_t token) const noexcept {
-        const held_range* const r = at(token);
-        return r != nullptr && (r->is_new || r->is_shrinking);
-    }
     /// Whether other nodes have the range of a token too.
     [[nodiscard]] bool has_peers(std::uint64_t token) const noexcept {
         const held_range* const r = at(token);
