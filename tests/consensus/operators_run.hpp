@@ -268,8 +268,11 @@ private:
         sim::host& stopping = *host_of(n.name());
         submit(stopping);
         world_.after({}, [this] { submit_to_all(); });
-        auto ended = [this, &n, &stopping, then = std::move(done)](bool is_clean) mutable {
-            if (!is_clean) fail("a stop has failed: " + stopping.left_behind());
+        auto ended = [=, this, &n, &stopping, then = std::move(done)](bool is_clean) mutable {
+            const std::string expected =
+                is_leaving ? "ledger: this node is still a voter; remove it first" : "";
+            if (stopping.left_behind() != expected)
+                fail("a stop has left behind: " + stopping.left_behind());
             world_.after(milliseconds(uniform_between(random_, 1, 2'000)), [this, &n] {
                 if (n.state() == sim::node_state::down) world_.restart(n.id());
                 host_of(n.name())->wait_until_ready(call_timeout, [this, &n](const auto& ready) {

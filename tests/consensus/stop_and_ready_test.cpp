@@ -123,7 +123,18 @@ TEST_CASE("the only voter can stop, but not leave") {
     c.start("a");
     c.wait_for_writes();
     CHECK_FALSE(c.result_of<bool>([&](auto done) { c.host_of("a").leave(seconds(1), done); }));
-    CHECK(c.host_of("a").left_behind() == "log: this node is the only voter");
+    CHECK(c.host_of("a").left_behind() == "log: this node is still a voter; remove it first");
+}
+
+TEST_CASE("a voter cannot leave before it is removed, also right after a restart") {
+    operated_cluster c;
+    const std::string name = GENERATE(false, true) ? c.leader() : c.follower();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        CHECK_FALSE(c.result_of<bool>([&](auto done) { c.host_of(name).leave(seconds(5), done); }));
+        CHECK(c.host_of(name).left_behind() == "log: this node is still a voter; remove it first");
+        c.crash(name);
+        c.start(name);
+    }
 }
 
 TEST_CASE("a node is ready once it has applied a fresh read index, which causes no event") {

@@ -143,6 +143,15 @@ TEST_CASE("the only node with the log may stop, but its leave fails") {
     CHECK((c.stops.at("a") == "clean") == !is_leaving);
 }
 
+TEST_CASE("a member of leader_follower cannot leave before it is removed") {
+    shipping_hosts c(shipping_mode::semi_synchronous);
+    c.lead("a", 1);
+    const std::string name = GENERATE("a", "b");
+    c.stop(name, true);
+    c.world.run_for(seconds(1));
+    CHECK(c.stops[name] == "log: this node is still a member; remove it first");
+}
+
 TEST_CASE("a leader or follower that is not ready names what it waits for") {
     shipping_hosts c(shipping_mode::semi_synchronous);
     CHECK(c.readiness("b") == "log: no leader is known");

@@ -91,14 +91,12 @@ struct swim_shops : shop_cluster {
 }  // namespace
 
 TEST_CASE("a whole map stops quickly, and keeps the writes that asked for no sync") {
-    const bool is_leaving = GENERATE(false, true);
     const bool is_at_once = GENERATE(false, true);
     clustered_world c({"a", "b", "c"});
     c["a"].map().write("key", "value", seconds(1), [](const auto& result) { CHECK(result); });
     c.world.run_for(milliseconds(50));
-    if (is_at_once) CHECK(stop(c.world, {0, 1, 2}, is_leaving) == "");
-    for (trace::node_id id = 0; id < 3 && !is_at_once; ++id)
-        CHECK(stop(c.world, {id}, is_leaving) == "");
+    if (is_at_once) CHECK(stop(c.world, {0, 1, 2}) == "");
+    for (trace::node_id id = 0; id < 3 && !is_at_once; ++id) CHECK(stop(c.world, {id}) == "");
 
     for (const char* name : {"a", "b", "c"}) {
         c.start(name);
@@ -114,17 +112,17 @@ TEST_CASE("a leaving map node gives its hints to the live replicas, or reports t
     c.world.run_for(minutes(1));
     c.write_all("a");
     REQUIRE(c.store_of("a").hint_bytes > 0);
-    SECTION("connected") { CHECK(leave(c.world, {0}) == ""); }
+    SECTION("connected") { CHECK_ENDS(leave(c.world, {0}), "still in the ring; remove it first"); }
     SECTION("cut off") {
         c.isolate({"a"});
         CHECK_ENDS(leave(c.world, {0}), "keys for other nodes are not handed off");
     }
 }
 
-TEST_CASE("the only replica of a key leaves only after its removal from the ring") {
-    clustered_world c({"a", "b", "c"}, 1);
+TEST_CASE("a map node leaves only after its removal from the ring") {
+    clustered_world c({"a", "b", "c"}, GENERATE(1U, 2U));
     c.write_all("a");
-    CHECK_ENDS(leave(c.world, {2}), "remove it from the ring first");
+    CHECK_ENDS(leave(c.world, {2}), "still in the ring; remove it first");
     c.start("c");
     REQUIRE(c.change("a", {"a", "b"}));
     c.world.run_for(milliseconds(50));
@@ -199,16 +197,22 @@ TEST_CASE("a map whose store has not synced is not ready, and its stop says so")
     CHECK(stop(world, {0}) == "names: the store has not synced all writes");
 }
 
+TEST_CASE("the last replicator cannot leave with the value") {
+    swim_shops c;
+    c.update(0, add_item(1), 3);
+    CHECK(leave(c.world, {0}) == "");
+    CHECK(leave(c.world, {1}) == "");
+    CHECK_ENDS(leave(c.world, {2}), "no peer that stays has acknowledged the value");
+}
+
 TEST_CASE("a whole cluster of replicators stops quickly") {
     const bool is_durable = GENERATE(false, true);
-    const bool is_leaving = GENERATE(false, true);
     const bool is_at_once = GENERATE(false, true);
-    CAPTURE(is_durable, is_leaving, is_at_once);
+    CAPTURE(is_durable, is_at_once);
     const auto check = [&](shop_cluster&& c) {
         for (trace::node_id id = 0; id < 3; ++id) c.update(id, add_item(static_cast<int>(id)), 3);
-        if (is_at_once) CHECK(stop(c.world, {0, 1, 2}, is_leaving) == "");
-        for (trace::node_id id = 0; id < 3 && !is_at_once; ++id)
-            CHECK(stop(c.world, {id}, is_leaving) == "");
+        if (is_at_once) CHECK(stop(c.world, {0, 1, 2}) == "");
+        for (trace::node_id id = 0; id < 3 && !is_at_once; ++id) CHECK(stop(c.world, {id}) == "");
     };
     check(shop_cluster(3, {.is_durable = is_durable}));
     check(swim_shops(is_durable));

@@ -53,6 +53,9 @@ enum class stop_stage : std::uint8_t {
 ///
 /// That returns what the protocol still waits for, or an empty text. A stage ends when nothing is awaited, or its time is
 /// over. Whatever is still awaited at the end of the last stage is left behind, and the stop fails.
+///
+/// A leave also fails, without a wait, if `std::string why_still_needed(steady_time now) const` then says that the cluster
+/// counts on the disk of this node.
 struct stop_progress {
     stop_stage stage = stop_stage::finishing;
     /// Whether the node leaves for good, so that its disk may be deleted.

@@ -160,6 +160,12 @@ public:
     }
     /// Ships a leader's log during `host::stop` and `host::leave`. See `stop_progress`.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+    /// Fails the leave of a leader, and of a follower to which a leader still ships its log.
+    [[nodiscard]] std::string why_still_needed(steady_time now) const {
+        const bool follows =
+            !leader_.empty() && now < saturating_add(leader_heard_at_, options_.answer_timeout);
+        return is_leader_ || follows ? "this node is still a member; remove it first" : "";
+    }
     /// Returns what `host::wait_until_ready` waits for, or an empty text.
     std::string why_not_ready(steady_time since, steady_time now, output& out) const;
     /// See `member_protocol`.

@@ -169,12 +169,7 @@ std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_rea
         if (compares()) hints_.remove_if(redirect);
     }
 
-    if (has_keys_of_others()) return "keys for other nodes are not handed off";
-    const bool is_one_enough = options_.least_w == 1 || ring.replicas(0).size() == 1;
-    const bool may_have_keys = compares() ? items_.status().items > 0 : ranges_.size() > 0;
-    if (is_one_enough && may_have_keys && ring.nodes().size() > 1)
-        return "this node may have the only replica of a write: remove it from the ring first";
-    return {};
+    return has_keys_of_others() ? "keys for other nodes are not handed off" : "";
 }
 
 template <class Key, replicated_value Value, class Mistakes>

@@ -181,12 +181,12 @@ std::string replicator<State>::continue_stop(const stop_progress& stop, steady_t
     }
     if (mesh_.was_confirmed(std::max(final_position_, last_position_)) || state() == State())
         return {};
+    if (stop.is_leaving) return "no peer that stays has acknowledged the value";
 
     // No peer takes over when a whole cluster stops. Then it is enough that no known node lacks anything.
     const std::string lagging = mesh_.find_lagging();
     if (!lagging.empty()) return "no peer has taken over, and " + lagging + " may lack updates";
-    const bool is_last_node = !stop.is_leaving && peers().empty();
-    return is_last_node || mesh_.was_confirmed(last_position_) ? "" : "no peer has all updates";
+    return peers().empty() || mesh_.was_confirmed(last_position_) ? "" : "no peer has all updates";
 }
 
 template <crdt::delta_lattice State>
