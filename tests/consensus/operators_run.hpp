@@ -137,10 +137,6 @@ public:
         std::vector<std::string> places = first_voters_;
         if (profile.weights.scale_up > 0) places.emplace_back("spare");
         sim::fault_script script = sim::draw_script(profile, places, random_);
-        // A drawn restart may come in the middle of a stop, and is a crash then.
-        if (kind_ == trouble::only_stops)
-            std::erase_if(script.faults,
-                          [](const sim::fault& f) { return f.kind == sim::fault_kind::restart; });
         sim::run_script(world_, script);
 
         // The last stop of the script may take its whole limit.

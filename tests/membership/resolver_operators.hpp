@@ -136,12 +136,7 @@ private:
             .loss = sim::percent(most_loss_),
             .delay = std::chrono::milliseconds(is_graceful_ ? 100 : 500),
             .minority_down = false};
-        sim::fault_script script = sim::draw_script(profile, first_names(), random_);
-        // A restart in the middle of a stop is a crash. The supervisor starts the node instead.
-        std::erase_if(script.faults, [this](const sim::fault& f) {
-            return is_graceful_ && f.kind == sim::fault_kind::restart;
-        });
-        return script;
+        return sim::draw_script(profile, first_names(), random_);
     }
 
     void start(host& node) {

@@ -90,6 +90,7 @@ constexpr sim::fault_weights all_actions{.stop = 1,
 
 TEST_CASE("an operator stops and upgrades nodes") {
     CHECK(operated().run("at 1s stop n1") == lines{"stop n1"});
+    CHECK(operated().run("at 1s stop n1 for 1ms") == lines{"stop n1", "start 2 of n1"});
     CHECK(operated().run("at 1s leave n1\nat 5s calm") == lines{"leave n1", "start 2 of n1"});
     CHECK(operated().run("at 1s stop n1\nat 1500ms calm") == lines{"stop n1", "start 2 of n1"});
     CHECK(operated().run("at 0s pause n1\nat 1s stop n1").empty());
@@ -189,6 +190,13 @@ TEST_CASE("actions are drawn only if they have a weight, and their text is read 
             if (f.kind >= fault_kind::stop) drawn.insert(f.kind);
     }
     CHECK(drawn.size() == 12);
+}
+
+TEST_CASE("a drawn stop ends in no crash if crashes have no weight") {
+    const lines names{"n1", "n2", "n3"};
+    const auto script = sim::draw_script({.weights = {.crash = 0, .stop = 50}}, names, rng(1));
+    CHECK(to_string(script).find("stop n1 for") != std::string::npos);
+    CHECK(to_string(script).find("restart") == std::string::npos);
 }
 
 TEST_CASE("a test names a procedure that is stuck, and shrinks the other actions away") {

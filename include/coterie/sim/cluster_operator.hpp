@@ -100,7 +100,7 @@ private:
     void take(fault& f);
     [[nodiscard]] bool may_begin(const fault& f, const std::string& place);
     void stop_program(node& n, bool is_leaving, callback<void(bool)> ended);
-    void stop_for_restart(node& n, fault_kind kind);
+    void stop_for_restart(node& n, fault_kind kind, std::chrono::nanoseconds downtime);
     void plan(procedure& p);
     void plan_new_disk(procedure& p, node& n);
     void plan_departure(procedure& p, node& n);
@@ -165,7 +165,7 @@ COTERIE_DETAIL_DECL void cluster_operator::take(fault& f) {
     f.append_what(what);
     if (!may_begin(f, place)) return world_->note("skipped: " + what);
     world_->note(what);
-    if (f.kind <= fault_kind::downgrade) return stop_for_restart(machine(f.node), f.kind);
+    if (f.kind <= fault_kind::downgrade) return stop_for_restart(machine(f.node), f.kind, f.amount);
     const auto begun = running_.insert(running_.end(), {f, place, {}, {}});
     plan(*begun);
     advance(begun);
@@ -209,13 +209,18 @@ COTERIE_DETAIL_DECL void cluster_operator::stop_program(node& n, bool is_leaving
     });
 }
 
-COTERIE_DETAIL_DECL void cluster_operator::stop_for_restart(node& n, fault_kind kind) {
+COTERIE_DETAIL_DECL void cluster_operator::stop_for_restart(node& n, fault_kind kind,
+                                                            std::chrono::nanoseconds downtime) {
     const bool changes_version = kind == fault_kind::upgrade || kind == fault_kind::downgrade;
     if (changes_version) machines_[n.name()].is_upgraded = kind == fault_kind::upgrade;
     stop_program(n, kind == fault_kind::leave, [=, this, &n, calms = calms_](bool /*is_clean*/) {
         ++completed_[kind];
         // A calm that came during the stop has found the node up, and has not restarted it.
-        if (changes_version || calms_ != calms) world_->restart(n.id());
+        if (changes_version || calms_ != calms) return world_->restart(n.id());
+        if (downtime.count() == 0) return;
+        world_->after(downtime, [this, &n] {
+            if (n.state() == node_state::down) world_->restart(n.id());
+        });
     });
 }
 

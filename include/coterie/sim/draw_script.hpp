@@ -363,11 +363,15 @@ private:
         } else if (Kind == fault_kind::disk_revert) {
             add({.at = t, .kind = fault_kind::disk_copy, .node = name});
             add_end({.at = end, .kind = Kind, .node = name});
-        } else {
+        } else if (Kind != fault_kind::stop && Kind != fault_kind::leave) {
             add({.at = t, .kind = Kind, .node = name});
-        }
-        if (Kind == fault_kind::stop || Kind == fault_kind::leave)
+        } else if (profile_.weights.crash == 0) {
+            add({.at = t, .kind = Kind, .node = name, .amount = end - t});
+        } else {
+            // This restart is a crash if the stop has not ended by then.
+            add({.at = t, .kind = Kind, .node = name});
             add_end({.at = end, .kind = fault_kind::restart, .node = name});
+        }
         const bool begins_later = Kind == fault_kind::restore || Kind == fault_kind::disk_revert;
         draw_interruption(begins_later ? end : t, name);
     }

@@ -51,7 +51,7 @@ enum class fault_kind : std::uint8_t {
     clock_reset,     ///< clock n1 reset, or: clock n1 reset for 5s; to 1970
 
     // The actions of an operator, which need a `cluster_operator`:
-    stop,         ///< stop n1: gracefully, until a restart
+    stop,         ///< stop n1, or: stop n1 for 3s; gracefully, and then it is down
     leave,        ///< leave n1: the same by `host::leave`
     upgrade,      ///< upgrade n1: a graceful restart as the new version of the program
     downgrade,    ///< downgrade n1: the same as the old version
@@ -149,8 +149,8 @@ inline constexpr fault_syntax fault_table[] = {
      "clock",
      {operand::node, "offset", operand::offset, operand::lasting}},
     {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
-    {fault_kind::stop, "stop", {operand::node}},
-    {fault_kind::leave, "leave", {operand::node}},
+    {fault_kind::stop, "stop", {operand::node, operand::lasting}},
+    {fault_kind::leave, "leave", {operand::node, operand::lasting}},
     {fault_kind::upgrade, "upgrade", {operand::node}},
     {fault_kind::downgrade, "downgrade", {operand::node}},
     {fault_kind::disk_empty, "disk", {operand::node, "empty"}},
