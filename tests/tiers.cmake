@@ -38,14 +38,17 @@ set(slow_files
     consensus/backup_recipes
     consensus/calls
     consensus/large_commands
+    consensus/operators_mistakes
     consensus/options
     consensus/raft_hostile
     consensus/raft_mistakes
     consensus/recipes
+    consensus/replicated_operators
     consensus/requests
     consensus/slow_state
     consensus/snapshot_flow
     consensus/snapshot_transfer
+    consensus/stop_and_ready
     consensus/stored_faults
     consensus/stored_machine
     consensus/swarm
@@ -55,6 +58,7 @@ set(slow_files
     coordination/holders
     coordination/mistakes
     coordination/session
+    coordination/store_operators
     core/crashing_world
     core/fields_in_raft
     core/round_trip
@@ -78,6 +82,7 @@ set(slow_files
     membership/lifeguard
     membership/memberlist
     membership/partitions
+    membership/resolver_operators
     membership/restart
     membership/swim_mistakes
     membership/unequal_views
@@ -94,16 +99,19 @@ set(slow_files
     replication/holes
     replication/leader_follower_members
     replication/leader_follower_mistakes
+    replication/leader_follower_operators
     replication/leader_follower_recipes
     replication/leader_follower_swarm
     replication/long_life
     replication/lost_updates
+    replication/map_operators
     replication/map_recipes
     replication/map_swarm
     replication/options
     replication/replicated_map_mistakes
     replication/replicated_map_world
     replication/replication_mistakes
+    replication/replicator_operators
     replication/replicator_swarm
     replication/replicator_traffic
     replication/replicator_types
@@ -130,14 +138,21 @@ set(slow_files
 set(fault_files
     consensus/backup
     consensus/backup_recipes
+    consensus/replicated_operators
+    consensus/stop_and_ready
     consensus/stored_faults
     consensus/stored_machine
     consensus/swarm
+    coordination/store_operators
     crdt/anti_entropy
+    membership/resolver_operators
     membership/swarm
+    replication/leader_follower_operators
     replication/leader_follower_swarm
     replication/long_life
+    replication/map_operators
     replication/map_swarm
+    replication/replicator_operators
     replication/replicator_swarm
     replication/ring_manager
     sim/planted_bugs
