@@ -765,6 +765,21 @@ TEST_CASE("stop sends what waits for a stream that is only beginning") {
     REQUIRE(run_until(io, [&] { return b.texts() == texts{"last words"}; }));
 }
 
+TEST_CASE("stop does not wait for a connection to a peer that has gone") {
+    asio::io_context io;
+    node b(io, {.name = "b"});
+    node a(io, {.name = "a", .peers = {{"b", b.host->address()}}, .connect_timeout = 1h});
+    a.send("b", "first", channel::stream);
+    REQUIRE(run_until(io, [&] { return b.texts() == texts{"first"}; }));
+    b.host->stop(0s);
+    REQUIRE(run_until(io, [&] { return a.host->network().connections == 0; }));
+    a.send("b", "lost", channel::stream);
+    std::optional<bool> stopped;
+    a.host->stop(20s, [&](bool in_time) { stopped = in_time; });
+    REQUIRE(run_until(io, [&] { return stopped.has_value(); }));
+    CHECK(stopped == true);
+}
+
 TEST_CASE("who asks a host twice to stop is told twice that it has") {
     asio::io_context io;
     disk_switch disk;

@@ -106,7 +106,10 @@ public:
     /// Whether the system has all that was sent, but for what has begun to wait for a connection after a time.
     [[nodiscard]] bool is_drained(steady_time since) const {
         for (const auto& [name, p] : net_.peers()) {
-            const bool counts = p.stream != nullptr || p.messages_since <= since;
+            // When a cluster stops in turn, the last nodes must not wait for the first ones.
+            const bool has_gone =
+                p.boot != 0 && p.dialing.count >= 2 && p.dialed == nullptr && p.held == nullptr;
+            const bool counts = p.stream != nullptr || (p.messages_since <= since && !has_gone);
             if (counts && !p.waiting_messages.empty()) return false;
         }
         return std::all_of(links_.begin(), links_.end(), [](const auto& l) {
