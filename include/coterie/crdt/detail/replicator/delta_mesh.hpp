@@ -232,8 +232,8 @@ private:
 
     std::uint64_t version_ = 1;  // counts the changes of the state
     std::uint64_t most_confirmed_ = 0;
-    std::map<std::string, std::uint64_t>
-        absent_;  // known nodes that are no peers, and their versions
+    // The known nodes that are no peers, and their versions.
+    std::map<std::string, std::uint64_t> absent_;
     std::deque<peer> leavers_;
     steady_time ask_at_ = steady_time::min();
     bool is_complete_ = false;

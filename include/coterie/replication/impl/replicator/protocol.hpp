@@ -181,11 +181,11 @@ std::string replicator<State>::continue_stop(const stop_progress& stop, steady_t
     }
     if (mesh_.was_confirmed(std::max(final_position_, last_position_)) || state() == State())
         return {};
-    if (stop.is_leaving) return "no peer that stays has acknowledged the value";
 
     // No peer takes over when a whole cluster stops. Then it is enough that no known node lacks anything.
     const std::string lagging = mesh_.find_lagging();
     if (!lagging.empty()) return "no peer has taken over, and " + lagging + " may lack updates";
+    if (stop.is_leaving) return "no peer that stays has acknowledged the value";
     return peers().empty() || mesh_.was_confirmed(last_position_) ? "" : "no peer has all updates";
 }
 
