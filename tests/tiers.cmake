@@ -102,6 +102,7 @@ set(slow_files
     replication/leader_follower_operators
     replication/leader_follower_recipes
     replication/leader_follower_swarm
+    replication/life_cycle
     replication/long_life
     replication/lost_updates
     replication/map_operators
@@ -149,6 +150,7 @@ set(fault_files
     membership/swarm
     replication/leader_follower_operators
     replication/leader_follower_swarm
+    replication/life_cycle
     replication/long_life
     replication/map_operators
     replication/map_swarm

@@ -136,7 +136,7 @@ public:
         const sim::nemesis_profile profile = draw_profile(kind_, random_);
         std::vector<std::string> places = first_voters_;
         if (profile.weights.scale_up > 0) places.emplace_back("spare");
-        sim::fault_script script = sim::draw_script(profile, places, random_);
+        const sim::fault_script script = sim::draw_script(profile, places, random_);
         sim::run_script(world_, script);
 
         // The last stop of the script may take its whole limit.

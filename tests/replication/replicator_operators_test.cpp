@@ -2,7 +2,6 @@
 //
 // The replicator under drawn actions of an operator. operated_replicators.hpp has the scenario and its model.
 
-#include <cstdint>
 #include <string>
 
 #include <coterie/sim/explore.hpp>
@@ -10,25 +9,9 @@
 #include "replication/operated_replicators.hpp"
 #include "replication/operator_runs.hpp"
 #include "support/catch.hpp"
-#include "support/mutants.hpp"
-
-namespace {
 
 using namespace coterie;
 using test::operated_replicators;
-
-/// Returns whether one of the first seeds fails in this way with a mutant, and passes without it.
-bool is_found(test::mutant name, const std::string& failure) {
-    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
-        const auto run = [seed] {
-            return test::operator_runs::failure_of<operated_replicators>(seed);
-        };
-        if (test::with_mutant(name, run).starts_with(failure)) return run().empty();
-    }
-    return false;
-}
-
-}  // namespace
 
 TEST_CASE("replicators keep their updates under an operator's actions", "[slow]") {
     test::operator_runs::check_seeds<operated_replicators>(1, 15);
@@ -38,13 +21,6 @@ TEST_CASE("replicators keep their updates under an operator's actions, in many s
     test::operator_runs::check_seeds<operated_replicators>(1, 158);
     // Seed 159 fails, as the open fault below shows.
     test::operator_runs::check_seeds<operated_replicators>(160, 400);
-}
-
-TEST_CASE("drawn actions find the mutants of the replicator's life cycle", "[slow]") {
-    CHECK(is_found("leave_loses_last_updates", "a stop succeeds with the only replica"));
-    CHECK(is_found("stop_drops_acknowledgements", "a healthy stop fails"));
-    CHECK(is_found("leaver_is_refused", "a healthy stop fails"));
-    CHECK(is_found("ready_when_empty", "ready without the data"));
 }
 
 // n2 merges the empty state of n3. Then n3 gets the value from n1, and n1 loses it. Now n2 merges the empty state of n1,

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: BSL-1.0
+//
+// The drawn actions of an operator find these mutants of the replicator and of the map without a script.
+
+#include <cstdint>
+#include <string>
+
+#include "replication/operated_map.hpp"
+#include "replication/operated_replicators.hpp"
+#include "replication/operator_runs.hpp"
+#include "support/catch.hpp"
+#include "support/mutants.hpp"
+
+namespace {
+
+using namespace coterie;
+
+/// Returns whether one of 40 seeds fails in this way with a mutant, and passes without it.
+template <class Scenario = test::operated_replicators>
+bool is_found(test::mutant name, const std::string& failure, std::uint64_t first = 1) {
+    for (std::uint64_t seed = first; seed < first + 40; ++seed) {
+        const auto run = [seed] { return test::operator_runs::failure_of<Scenario>(seed); };
+        if (test::with_mutant(name, run).starts_with(failure)) return run().empty();
+    }
+    return false;
+}
+
+}  // namespace
+
+TEST_CASE("drawn actions find the mutants of the replicator's life cycle", "[slow]") {
+    CHECK(is_found("leave_loses_last_updates", "a stop succeeds with the only replica"));
+    CHECK(is_found("stop_drops_acknowledgements", "a healthy stop fails"));
+    CHECK(is_found("leaver_is_refused", "a healthy stop fails"));
+    CHECK(is_found("ready_when_empty", "ready without the data"));
+}
+
+TEST_CASE("drawn actions find a map that is ready while it lacks keys", "[slow]") {
+    CHECK(is_found<test::operated_map>("ready_with_blocked_keys", "a procedure does not end", 177));
+}
