@@ -8225,6 +8225,66 @@ inline void anti_entropy_status::append_to(std::string& out) const {
 }
 
 }
+
+// <coterie/core/host_traits.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+struct host_traits {
+
+    std::uint64_t boot = 0;
+
+    std::size_t max_message = ~std::size_t{0};
+
+    std::size_t max_record = ~std::size_t{0};
+
+    decode_limits limits{};
+
+    std::uint64_t instance = 0;
+
+    std::size_t max_calls = 65'536;
+
+    std::string_view node{};
+
+    bool has_storage = false;
+
+    bool has_real_time = false;
+};
+
+enum class stop_stage : std::uint8_t {
+    finishing,
+    handing_over,
+    departing,
+};
+
+struct stop_progress {
+    stop_stage stage = stop_stage::finishing;
+
+    bool is_leaving = false;
+};
+
+struct replica_state_hash {
+    std::uint64_t cluster = 0;
+    std::uint64_t index = 0;
+    bool is_on_disk = false;
+    std::uint64_t hash = 0;
+};
+
+namespace detail {
+
+[[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
+    constexpr std::size_t most = ~std::size_t{0};
+    decode_limits limits;
+    if (max_message <= limits.max_elements) return limits;
+    const std::size_t factor = limits.max_memory / limits.max_elements;
+    limits.max_memory = max_message > most / factor ? most : max_message * factor;
+    limits.max_elements = max_message;
+    if (limits.max_bytes < max_message) limits.max_bytes = max_message;
+    return limits;
+}
+
+}
+
+}
 #include <system_error>
 
 // <coterie/core/detail/succeeds.hpp>
@@ -8878,6 +8938,7 @@ public:
         auto delta = detail::apply_change(work, state_, f);
         if (!delta.has_value()) return unexpected(delta.error());
         buffer(std::move(*delta));
+        end_of_own_ = next_;
         work.keep();
         wake(now);
         return {};
@@ -8889,6 +8950,7 @@ public:
         make_room();
         state_.merge(delta);
         buffer(std::move(delta));
+        end_of_own_ = next_;
         wake(now);
         return {};
     }
@@ -8914,11 +8976,29 @@ public:
     }
 
     expected<void, error> receive(const Address& from, const message& m, steady_time now,
-                                  output& out);
+                                  output& out) {
+        return receive_from(find(from), m, now, out);
+    }
 
     void tick(steady_time now, output& out);
 
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
+
+    [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time  ,
+                                            output&  ) const {
+        if (stop.stage == stop_stage::finishing || peers_.empty()) return {};
+        if (stop.is_leaving) return is_anybody_behind() ? "a peer lacks updates" : "";
+        const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
+        return std::ranges::any_of(peers_, has_updates) ? "" : "no peer has the last updates";
+    }
+
+    [[nodiscard]] std::string why_not_ready(steady_time  , steady_time  ,
+                                            output&  ) const
+        requires std::same_as<Address, std::string>
+    {
+        const auto awaited = std::ranges::find(peers_, std::uint64_t{0}, &peer::received);
+        return awaited == peers_.end() ? "" : "waits for the state of " + awaited->at;
+    }
 
 private:
     template <delta_lattice>
@@ -8981,6 +9061,8 @@ private:
         wake(now);
     }
 
+    expected<void, error> receive_from(peer* sender, const message& m, steady_time now,
+                                       output& out);
     void on_answer(peer& p, const message& m, steady_time now, output& out);
     void on_delta(peer& from, const message& m, steady_time now, output& out);
     void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
@@ -9013,6 +9095,7 @@ private:
     std::vector<peer> peers_;
     detail::delta_buffer<State, Address> deltas_;
     std::uint64_t next_ = 1;
+    std::uint64_t end_of_own_ = 0;
     std::optional<steady_time> due_;
     anti_entropy_status counts_;
     int updates_ = 0;
@@ -9158,11 +9241,10 @@ void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
 template <delta_lattice State, std::regular Address>
-expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive(const Address& from,
-                                                                        const message& m,
-                                                                        steady_time now,
-                                                                        output& out) {
-    peer* const sender = find(from);
+expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive_from(peer* sender,
+                                                                             const message& m,
+                                                                             steady_time now,
+                                                                             output& out) {
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
     if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
     if (m.delta.has_value()) {
@@ -33073,9 +33155,26 @@ enum class fault_kind : std::uint8_t {
     calm,
     clock_offset,
     clock_reset,
+
+    stop,
+    leave,
+    upgrade,
+    downgrade,
+    disk_empty,
+    disk_copy,
+    disk_revert,
+    replace,
+    scale_up,
+    scale_down,
+    backup,
+    restore,
 };
 
 namespace detail {
+
+[[nodiscard]] constexpr bool is_action(fault_kind kind) noexcept {
+    return kind >= fault_kind::stop;
+}
 
 enum class operand : std::uint8_t {
     none,
@@ -33147,10 +33246,22 @@ inline constexpr fault_syntax fault_table[] = {
      "clock",
      {operand::node, "offset", operand::offset, operand::lasting}},
     {fault_kind::clock_reset, "clock", {operand::node, "reset", operand::lasting}},
+    {fault_kind::stop, "stop", {operand::node, operand::lasting}},
+    {fault_kind::leave, "leave", {operand::node, operand::lasting}},
+    {fault_kind::upgrade, "upgrade", {operand::node}},
+    {fault_kind::downgrade, "downgrade", {operand::node}},
+    {fault_kind::disk_empty, "disk", {operand::node, "empty"}},
+    {fault_kind::disk_copy, "disk", {operand::node, "copy"}},
+    {fault_kind::disk_revert, "disk", {operand::node, "revert"}},
+    {fault_kind::replace, "replace", {operand::node}},
+    {fault_kind::scale_up, "scale", {"up", operand::node}},
+    {fault_kind::scale_down, "scale", {"down", operand::node}},
+    {fault_kind::backup, "backup", {operand::node}},
+    {fault_kind::restore, "restore"},
 };
 
 [[nodiscard]] constexpr bool is_complete(std::span<const fault_syntax> table) noexcept {
-    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::clock_reset) + 1;
+    constexpr std::size_t kinds = static_cast<std::size_t>(fault_kind::restore) + 1;
     for (std::size_t kind = 0; kind < kinds; ++kind)
         if (std::count_if(table.begin(), table.end(), [kind](const fault_syntax& row) {
                 return static_cast<std::size_t>(row.kind) == kind;
@@ -36282,6 +36393,17 @@ struct fault_weights {
     std::uint32_t disk_slow = 1;
 
     std::uint32_t disk_failing = 1;
+
+    std::uint32_t stop = 0;
+    std::uint32_t leave = 0;
+    std::uint32_t upgrade = 0;
+    std::uint32_t downgrade = 0;
+    std::uint32_t disk_empty = 0;
+    std::uint32_t disk_revert = 0;
+    std::uint32_t replace = 0;
+    std::uint32_t scale_up = 0;
+    std::uint32_t scale_down = 0;
+    std::uint32_t restore = 0;
 };
 
 struct nemesis_profile {
@@ -36391,6 +36513,16 @@ private:
                 {w.disk_full, &script_drawer::draw_full},
                 {w.disk_slow, &script_drawer::draw_slow},
                 {w.disk_failing, &script_drawer::draw_failing},
+                {w.stop, &script_drawer::draw_action<fault_kind::stop>},
+                {w.leave, &script_drawer::draw_action<fault_kind::leave>},
+                {w.upgrade, &script_drawer::draw_action<fault_kind::upgrade>},
+                {w.downgrade, &script_drawer::draw_action<fault_kind::downgrade>},
+                {w.disk_empty, &script_drawer::draw_action<fault_kind::disk_empty>},
+                {w.disk_revert, &script_drawer::draw_action<fault_kind::disk_revert>},
+                {w.replace, &script_drawer::draw_action<fault_kind::replace>},
+                {w.scale_up, &script_drawer::draw_action<fault_kind::scale_up>},
+                {w.scale_down, &script_drawer::draw_action<fault_kind::scale_down>},
+                {w.restore, &script_drawer::draw_action<fault_kind::restore>},
             };
         std::uint64_t sum = 0;
         for (const auto& kind : kinds) sum += kind.first;
@@ -36541,6 +36673,42 @@ private:
     void draw_failing(nanoseconds t, nanoseconds end) {
         draw_bad_disk(t, end,
                       {.kind = fault_kind::disk_failing, .failing = up_to(profile_.disk_failing)});
+    }
+
+    template <fault_kind Kind>
+    void draw_action(nanoseconds t, nanoseconds end) {
+        const auto node = Kind == fault_kind::restore ? claim(t, t) : claim_out(t, end);
+        if (!node) return;
+        const std::string& name = nodes_[*node];
+        if (Kind == fault_kind::restore) {
+            add({.at = t, .kind = fault_kind::backup, .node = name});
+            add_end({.at = end, .kind = Kind});
+        } else if (Kind == fault_kind::disk_revert) {
+            add({.at = t, .kind = fault_kind::disk_copy, .node = name});
+            add_end({.at = end, .kind = Kind, .node = name});
+        } else if (Kind != fault_kind::stop && Kind != fault_kind::leave) {
+            add({.at = t, .kind = Kind, .node = name});
+        } else if (profile_.weights.crash == 0) {
+            add({.at = t, .kind = Kind, .node = name, .amount = end - t});
+        } else {
+
+            add({.at = t, .kind = Kind, .node = name});
+            add_end({.at = end, .kind = fault_kind::restart, .node = name});
+        }
+        const bool begins_later = Kind == fault_kind::restore || Kind == fault_kind::disk_revert;
+        draw_interruption(begins_later ? end : t, name);
+    }
+
+    void draw_interruption(nanoseconds begun, const std::string& name) {
+        const std::chrono::milliseconds delay((1 << uniform_below(random_, 10)) - 1);
+        const nanoseconds t = coterie::detail::saturating_sum(begun, delay);
+        const nanoseconds end = coterie::detail::saturating_sum(t, pause(profile_.lasting));
+        if (t >= profile_.duration) return;
+        const fault_weights& w = profile_.weights;
+        const std::uint64_t choice = uniform_below(random_, 5);
+        if (choice == 0 && w.partition > 0) draw_partition(t, end);
+        if (choice == 1 && w.crash > 0) draw_crash(t, end);
+        if (choice == 2 && w.crash > 0) add({.at = t, .kind = fault_kind::restart, .node = name});
     }
 
     const nemesis_profile& profile_;
@@ -37135,6 +37303,13 @@ inline std::vector<std::string> client_names(std::size_t count) {
     return names;
 }
 
+inline std::vector<std::string> place_names(const test_options& options) {
+    const bool scales_up = options.faults.weights.scale_up > 0;
+    std::vector<std::string> names = node_names(scales_up ? options.nodes + 2 : options.nodes);
+    for (const std::string& name : client_names(options.clients)) names.push_back(name);
+    return names;
+}
+
 inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t count,
                                                                   std::chrono::nanoseconds duration,
                                                                   rng random) {
@@ -37173,8 +37348,7 @@ inline nemesis_profile profile_of(const test_options& options, std::uint64_t see
 }
 
 inline fault_script draw_test_faults(const test_options& options, std::uint64_t seed) {
-    std::vector<std::string> names = node_names(options.nodes);
-    for (const std::string& name : client_names(options.clients)) names.push_back(name);
+    const std::vector<std::string> names = place_names(options);
     rng random(seed, "faults");
     fault_script script =
         script_drawer(profile_of(options, seed), names, random, options.clients).draw();
@@ -37786,6 +37960,7 @@ public:
 
 private:
     friend class sim::world;
+    friend class cluster_operator;
     friend class trial;
     template <class>
     friend class network;
@@ -37836,6 +38011,7 @@ private:
     std::uint64_t incarnation_ = 0;
     bool running_ = false;
     bool doomed_ = false;
+    bool is_retired_ = false;
     event_queue<timer_id> deadlines_;
     detail::slot_table<timer> timers_;
 
@@ -37934,6 +38110,7 @@ COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
 }
 
 COTERIE_DETAIL_DECL void node::start() {
+    if (is_retired_) return;
     ++incarnation_;
     state_ = node_state::up;
     events_->tell(incarnation_ == 1 ? trace::trace_kind::start : trace::trace_kind::restart, id_,
@@ -38057,6 +38234,8 @@ COTERIE_DETAIL_DECL node::node(sim::world& w, detail::world_events& events, trac
 
 // <coterie/sim/world.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+struct fault;
 
 namespace detail {
 
@@ -38183,6 +38362,8 @@ public:
 private:
     template <class>
     friend class network;
+    friend class cluster_operator;
+    friend class nemesis;
 
     trace::node_id add_machine(std::string_view name,
                                callback<detail::program*(node&)> make_program);
@@ -38206,6 +38387,8 @@ private:
     hash_key hash_key_;
 
     std::vector<std::uint64_t> disciplines_;
+
+    callback<void(fault&)> show_to_operator_;
 };
 
 namespace detail {
@@ -41365,48 +41548,6 @@ answer is_linearizable(const history_of<M>& h, const M& m, const search_limits& 
 #if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
 #include <map>
 
-// <coterie/core/callback_slot.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <class... Arguments>
-class callback_slot {
-public:
-
-    void set(callback<void(Arguments...)> f) {
-        const running here(*this);
-        next_ = std::move(f);
-        is_next_set_ = true;
-    }
-
-    void operator()(Arguments... arguments) {
-        const running here(*this);
-        if (present_) present_(std::forward<Arguments>(arguments)...);
-    }
-
-private:
-
-    class running {
-    public:
-        explicit running(callback_slot& slot) noexcept : slot_(slot) { ++slot.depth_; }
-        running(const running&) = delete;
-        running& operator=(const running&) = delete;
-        ~running() {
-            if (--slot_.depth_ == 0 && std::exchange(slot_.is_next_set_, false))
-                slot_.present_ = std::move(slot_.next_);
-        }
-
-    private:
-        callback_slot& slot_;
-    };
-
-    callback<void(Arguments...)> present_;
-    callback<void(Arguments...)> next_;
-    int depth_ = 0;
-    bool is_next_set_ = false;
-};
-
-}
-
 #endif
 
 #if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
@@ -41474,6 +41615,56 @@ struct call_id {
 
 }
 
+#endif
+
+#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
+// <coterie/core/callback_slot.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class... Arguments>
+class callback_slot {
+public:
+
+    void set(callback<void(Arguments...)> f) {
+        const running here(*this);
+        next_ = std::move(f);
+        is_next_set_ = true;
+    }
+
+    void operator()(Arguments... arguments) {
+        const running here(*this);
+        if (present_) present_(std::forward<Arguments>(arguments)...);
+    }
+
+private:
+
+    class running {
+    public:
+        explicit running(callback_slot& slot) noexcept : slot_(slot) { ++slot.depth_; }
+        running(const running&) = delete;
+        running& operator=(const running&) = delete;
+        ~running() {
+            if (--slot_.depth_ == 0 && std::exchange(slot_.is_next_set_, false))
+                slot_.present_ = std::move(slot_.next_);
+        }
+
+    private:
+        callback_slot& slot_;
+    };
+
+    callback<void(Arguments...)> present_;
+    callback<void(Arguments...)> next_;
+    int depth_ = 0;
+    bool is_next_set_ = false;
+};
+
+}
+
+#endif
+
+#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+
 // <coterie/core/detail/call_front.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
@@ -41508,6 +41699,8 @@ struct call_type {
     using result = call_result<Value, Cause>;
     static constexpr bool writes = Effect == call_effect::writes;
     static constexpr call_series series = Series;
+
+    static constexpr bool ends_at_stop = false;
 
     [[nodiscard]] static unexpected<error> not_applied(call_errc code, Cause cause,
                                                        std::string reason = {}) {
@@ -41584,6 +41777,7 @@ public:
 
     virtual next_step take(const void* event) = 0;
     [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
+    [[nodiscard]] virtual bool ends_at_stop() const noexcept = 0;
     virtual abandoned abandon() = 0;
 
     virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
@@ -41599,6 +41793,10 @@ public:
 
     bool respond(const responses& to, const void* event);
     bool cancel(call_id id);
+
+    [[nodiscard]] bool has_callers() const noexcept;
+
+    void give_up_waits();
 
     void stop();
 
@@ -41684,6 +41882,7 @@ public:
     virtual void wrote(const any_hosted& p, const record_log_error* error) = 0;
 
     virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
+    virtual void left_behind(const std::string& what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
 
@@ -42966,62 +43165,6 @@ COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
 
 }
 
-#endif
-
-#if defined(COTERIE_WITH_CONSENSUS) || defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
-
-// <coterie/core/host_traits.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-struct host_traits {
-
-    std::uint64_t boot = 0;
-
-    std::size_t max_message = ~std::size_t{0};
-
-    std::size_t max_record = ~std::size_t{0};
-
-    decode_limits limits{};
-
-    std::uint64_t instance = 0;
-
-    std::size_t max_calls = 65'536;
-
-    std::string_view node{};
-
-    bool has_storage = false;
-
-    bool has_real_time = false;
-};
-
-struct replica_state_hash {
-    std::uint64_t cluster = 0;
-    std::uint64_t index = 0;
-    bool is_on_disk = false;
-    std::uint64_t hash = 0;
-};
-
-namespace detail {
-
-[[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
-    constexpr std::size_t most = ~std::size_t{0};
-    decode_limits limits;
-    if (max_message <= limits.max_elements) return limits;
-    const std::size_t factor = limits.max_memory / limits.max_elements;
-    limits.max_memory = max_message > most / factor ? most : max_message * factor;
-    limits.max_elements = max_message;
-    if (limits.max_bytes < max_message) limits.max_bytes = max_message;
-    return limits;
-}
-
-}
-
-}
-
-#endif
-
-#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
-
 // <coterie/core/hosted.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -43085,6 +43228,10 @@ private:
 
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
     [[nodiscard]] virtual bool is_flushed() const = 0;
+
+    [[nodiscard]] virtual std::string continue_stop(const stop_progress& stop) = 0;
+    [[nodiscard]] virtual std::string why_not_ready(steady_time since) = 0;
+    [[nodiscard]] virtual std::string why_still_needed() const = 0;
     [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
 
     using turn = std::pair<steady_time, std::size_t>;
@@ -43166,6 +43313,21 @@ private:
     [[nodiscard]] bool is_flushed() const override {
         if constexpr (requires { protocol_.may_stop_host(); }) return protocol_.may_stop_host();
         return true;
+    }
+    [[nodiscard]] std::string continue_stop([[maybe_unused]] const stop_progress& stop) override {
+        if constexpr (requires { protocol_.continue_stop(stop, now(), out_); })
+            return protocol_.continue_stop(stop, now(), out_);
+        return is_flushed() || stop.stage == stop_stage::finishing ? "" : "may_stop_host is false";
+    }
+    [[nodiscard]] std::string why_not_ready([[maybe_unused]] steady_time since) override {
+        if constexpr (requires { protocol_.why_not_ready(since, now(), out_); })
+            return protocol_.why_not_ready(since, now(), out_);
+        return {};
+    }
+    [[nodiscard]] std::string why_still_needed() const override {
+        if constexpr (requires { protocol_.why_still_needed(now()); })
+            return protocol_.why_still_needed(now());
+        return {};
     }
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
         if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })
@@ -43292,6 +43454,25 @@ public:
 
     bool cancel_timer(host_timer timer);
 
+    void wait_until_ready(saturated_nanoseconds timeout,
+                          callback<void(call_result<void, nothing>)> done);
+
+    void stop(std::chrono::nanoseconds limit, callback<void(bool)> done = {});
+
+    template <std::integral Rep, class Period>
+        requires std::convertible_to<std::chrono::duration<Rep, Period>, std::chrono::nanoseconds>
+    void stop(std::chrono::duration<Rep, Period> limit, callback<void(bool)> done = {}) {
+        stop(std::chrono::nanoseconds(saturated_nanoseconds(limit)), std::move(done));
+    }
+
+    void leave(saturated_nanoseconds limit, callback<void(bool)> done = {});
+
+    [[nodiscard]] const std::string& left_behind() const noexcept { return stop_.left_behind; }
+
+    void on_failure(callback<void(const std::string&)> handler) {
+        failure_handler_.set(std::move(handler));
+    }
+
     [[nodiscard]] host_status status() const noexcept;
 
     [[nodiscard]] bool is_stopped() const noexcept { return is_halted_; }
@@ -43328,6 +43509,8 @@ protected:
 
     void halt(std::string reason);
 
+    void end_stop(std::string left_behind);
+
     void halt_in_destructor();
 
     template <class UserCode>
@@ -43344,6 +43527,8 @@ protected:
 
     [[nodiscard]] bool has_log() const noexcept { return observer_ != nullptr; }
 
+    static constexpr const char* stopped_text = "the host was stopped";
+
     bool wants_labels_ = false;
 
 private:
@@ -43355,6 +43540,22 @@ private:
     friend detail::host_access;
 
     using timer_map = std::map<host_timer, callback<void()>>;
+
+    struct stop_state {
+        stop_progress progress;
+        bool has_begun = false;
+        bool is_closing = false;
+        steady_time began;
+        steady_time deadline;
+        std::string left_by_protocols;
+        std::string left_behind;
+        std::vector<callback<void(bool)>> callbacks;
+    };
+    struct ready_wait {
+        steady_time since;
+        steady_time deadline;
+        callback<void(call_result<void, nothing>)> done;
+    };
 
     virtual void transmit(const std::string& to, channel via, std::span<const std::byte> packet,
                           std::string_view label) = 0;
@@ -43379,6 +43580,12 @@ private:
 
     virtual void on_protocol_failure() {}
 
+    [[nodiscard]] virtual std::string why_transport_not_ready() const { return {}; }
+
+    [[nodiscard]] virtual bool is_transport_drained(steady_time  ) const { return true; }
+
+    virtual void close_transport() {}
+
     virtual void rethrow_later(callback<void()> rethrow);
 
     virtual void assert_own_thread() const {}
@@ -43386,6 +43593,16 @@ private:
     void keep_exception();
     void rethrow_next();
     void halt_on_failure(std::string reason);
+    void report_failure();
+    template <class Ask>
+    [[nodiscard]] std::string ask_protocols(Ask ask);
+    void complete_ready_waits();
+    void begin_stop();
+    void advance_stop();
+    void advance_stages();
+    [[nodiscard]] steady_time end_of_stage() const;
+    [[nodiscard]] std::string find_calls_in_flight() const;
+    void tell_stopped(std::string left_behind);
     void defer_calls(detail::any_hosted& p, std::chrono::nanoseconds delay);
     void complete_deferred_calls();
     [[nodiscard]] callback<void()> take_timer(timer_map::iterator at);
@@ -43428,7 +43645,13 @@ private:
     std::vector<callback<void()>> thrown_;
     std::optional<std::string> stop_reason_;
     std::string failure_;
+    callback_slot<const std::string&> failure_handler_;
     bool is_halted_ = false;
+
+    stop_state stop_;
+    int protocols_on_stack_ = 0;
+    std::vector<ready_wait> ready_waits_;
+    steady_time check_ready_at_ = steady_time::max();
 };
 
 }
@@ -43555,11 +43778,26 @@ COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
 COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
     const call_id id = at->first;
     const abandoned outcome = at->second.call->abandon();
-    at->second.call->fail(why, outcome != abandoned::never_sent, {});
+    const std::string reason = why == call_errc::stopped ? host::stopped_text : "";
+    at->second.call->fail(why, outcome != abandoned::never_sent, reason);
     taken_call taken = waiting_.extract(at);
 
     if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
     return taken;
+}
+
+COTERIE_DETAIL_DECL bool call_table::has_callers() const noexcept {
+    for (const auto& [id, waiting] : waiting_)
+        if (waiting.call != nullptr) return true;
+    return false;
+}
+
+COTERIE_DETAIL_DECL void call_table::give_up_waits() {
+    for (auto next = waiting_.begin(); next != waiting_.end();) {
+        const auto at = next++;
+        if (at->second.call != nullptr && at->second.call->ends_at_stop())
+            defer(give_up(at, call_errc::stopped), {});
+    }
 }
 
 COTERIE_DETAIL_DECL void call_table::stop() {
@@ -43637,6 +43875,7 @@ COTERIE_DETAIL_DECL void host::halt(std::string reason) {
     refuse_calls(std::move(reason));
     if (std::exchange(is_halted_, true)) return;
     for (std::size_t i = 0; i < protocols_.size(); ++i) protocols_[i]->calls_.stop();
+    complete_ready_waits();
     arm();
 }
 
@@ -43645,12 +43884,184 @@ COTERIE_DETAIL_DECL void host::halt_on_failure(std::string reason) {
     halt(std::move(reason));
 }
 
+COTERIE_DETAIL_DECL void host::report_failure() {
+    run_guarded([this] { failure_handler_(failure_); });
+    tell_stopped(failure_);
+}
+
 COTERIE_DETAIL_DECL void host::halt_in_destructor() {
     for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
     if (is_halted_)
         complete_deferred_calls();
     else
         halt("the host was destroyed");
+    complete_ready_waits();
+}
+
+#endif
+
+}
+
+// <coterie/core/impl/host_life_cycle.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class Ask>
+std::string host::ask_protocols(Ask ask) {
+    std::string first;
+    for (std::size_t i = 0; i < protocols_.size(); ++i) {
+        detail::any_hosted& p = *protocols_[i];
+        p.step([&] {
+            const std::string awaited = ask(p);
+            if (first.empty() && !awaited.empty()) first = p.name() + ": " + awaited;
+        });
+    }
+    return first;
+}
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void host::wait_until_ready(saturated_nanoseconds timeout,
+                                                callback<void(call_result<void, nothing>)> done) {
+    assert_own_thread();
+    const steady_time time = now();
+    ready_waits_.push_back({time, saturating_add(time, timeout), std::move(done)});
+
+    check_ready_at_ = std::min(check_ready_at_, time + std::chrono::milliseconds(1));
+    arm();
+}
+
+COTERIE_DETAIL_DECL void host::complete_ready_waits() {
+    check_ready_at_ = steady_time::max();
+    for (ready_wait& wait : std::exchange(ready_waits_, {})) {
+        std::string missing = storage_problem();
+        if (missing.empty() && !stop_reason_.has_value())
+            missing = ask_protocols([&](auto& p) { return p.why_not_ready(wait.since); });
+        if (missing.empty()) missing = why_transport_not_ready();
+
+        using error = call_error<nothing>;
+        call_result<void, nothing> result;
+        if (stop_reason_.has_value()) {
+            result = unexpected(error{.code = call_errc::stopped, .reason = *stop_reason_});
+        } else if (!missing.empty() && now() >= wait.deadline) {
+            result = unexpected(error{.code = call_errc::timed_out, .reason = std::move(missing)});
+        } else if (!missing.empty()) {
+            const steady_time soon = now() + std::chrono::milliseconds(10);
+            check_ready_at_ = std::min({check_ready_at_, soon, wait.deadline});
+            ready_waits_.push_back(std::move(wait));
+            continue;
+        }
+        if (wait.done) run_guarded([&] { wait.done(std::move(result)); });
+    }
+}
+
+COTERIE_DETAIL_DECL void host::stop(std::chrono::nanoseconds limit, callback<void(bool)> done) {
+    assert_own_thread();
+    if (is_halted_) {
+        if (done) run_guarded([&] { done(failure_.empty() && stop_.left_behind.empty()); });
+        return;
+    }
+    refuse_calls(stopped_text);
+    const steady_time time = now();
+    stop_.deadline = saturating_add(time, limit);
+    if (done) stop_.callbacks.push_back(std::move(done));
+    if (std::exchange(stop_.has_begun, true)) return;
+    stop_.began = time;
+
+    if (protocols_on_stack_ > 0) return at(time, [this] { begin_stop(); });
+    begin_stop();
+}
+
+COTERIE_DETAIL_DECL void host::leave(saturated_nanoseconds limit, callback<void(bool)> done) {
+    assert_own_thread();
+    if (!stop_.progress.is_leaving) {
+
+        stop_.progress = {.stage = stop_stage::finishing, .is_leaving = true};
+        stop_.is_closing = false;
+        if (is_halted_ && stop_.left_behind.empty())
+            stop_.left_behind = "the host had stopped before it could leave";
+    }
+    stop(std::chrono::nanoseconds(limit), std::move(done));
+}
+
+COTERIE_DETAIL_DECL void host::begin_stop() {
+    for (std::size_t i = 0; i < protocols_.size(); ++i)
+        protocols_[i]->step([&] { protocols_[i]->calls_.give_up_waits(); });
+    advance_stop();
+}
+
+COTERIE_DETAIL_DECL void host::advance_stop() {
+    advance_stages();
+    if (is_halted_) return;
+
+    if (stop_.is_closing) {
+        const bool is_settled = is_durable() && is_flushed() && is_transport_drained(stop_.began);
+        std::string& left = stop_.left_behind;
+        left = stop_.left_by_protocols;
+        if (left.empty()) left = find_calls_in_flight();
+        if (left.empty() && !is_durable()) left = "records are not durable";
+        if (left.empty() && !is_settled) left = "messages are not sent";
+        if (is_settled || now() >= stop_.deadline) {
+            if (has_log() && !left.empty()) observer_->left_behind(left);
+            return end_stop(left);
+        }
+    }
+    after(std::chrono::milliseconds(1), [this] { advance_stop(); });
+}
+
+COTERIE_DETAIL_DECL void host::advance_stages() {
+    stop_stage& stage = stop_.progress.stage;
+    while (!stop_.is_closing && !is_halted_) {
+        std::string awaited =
+            ask_protocols([this](auto& p) { return p.continue_stop(stop_.progress); });
+        if (is_halted_) return;
+        if (awaited.empty() && stage == stop_stage::finishing) awaited = find_calls_in_flight();
+        stop_.left_behind = awaited;
+        if (!awaited.empty() && now() < end_of_stage()) return;
+
+        if (stage == stop_stage::finishing) {
+            stage = stop_stage::handing_over;
+        } else if (stage == stop_stage::handing_over) {
+            stage = stop_stage::departing;
+        } else {
+            if (awaited.empty() && stop_.progress.is_leaving)
+                awaited = ask_protocols([](auto& p) { return p.why_still_needed(); });
+
+            stop_.is_closing = true;
+            stop_.left_by_protocols = std::move(awaited);
+        }
+    }
+}
+
+COTERIE_DETAIL_DECL steady_time host::end_of_stage() const {
+    std::chrono::nanoseconds limit = std::max(stop_.deadline, stop_.began) - stop_.began;
+
+    if (!stop_.progress.is_leaving && limit > std::chrono::minutes(1))
+        limit = std::chrono::minutes(1);
+    if (stop_.progress.stage == stop_stage::finishing) return stop_.began + limit / 2;
+    if (stop_.progress.stage == stop_stage::handing_over) return stop_.began + limit / 4 * 3;
+    return stop_.began + limit;
+}
+
+COTERIE_DETAIL_DECL std::string host::find_calls_in_flight() const {
+    for (const detail::any_hosted* p : protocols_)
+        if (p->calls_.has_callers()) return p->name() + ": calls are in flight";
+    return {};
+}
+
+COTERIE_DETAIL_DECL void host::end_stop(std::string left_behind) {
+    if (is_halted_) return;
+
+    stop_.left_behind = left_behind;
+    halt(stopped_text);
+    close_transport();
+    tell_stopped(std::move(left_behind));
+}
+
+COTERIE_DETAIL_DECL void host::tell_stopped(std::string left_behind) {
+    const bool has_succeeded = left_behind.empty();
+    if (!has_succeeded) stop_.left_behind = std::move(left_behind);
+    for (callback<void(bool)>& done : std::exchange(stop_.callbacks, {}))
+        run_guarded([&] { done(has_succeeded); });
 }
 
 #endif
@@ -43853,6 +44264,7 @@ COTERIE_DETAIL_DECL void host::on_alarm() {
     if (deferred_until_ <= time || is_halted_) complete_deferred_calls();
     run_timers(time);
     wake_protocols(time);
+    if (check_ready_at_ <= time || is_halted_) complete_ready_waits();
     if (has_log()) observer_->woke();
     arm();
     if (!thrown_.empty()) rethrow_next();
@@ -43895,7 +44307,7 @@ COTERIE_DETAIL_DECL void host::schedule(detail::any_hosted& p) {
 }
 
 COTERIE_DETAIL_DECL void host::arm() {
-    steady_time due = thrown_.empty() ? deferred_until_ : now();
+    steady_time due = thrown_.empty() ? std::min(deferred_until_, check_ready_at_) : now();
     if (!is_halted_ && !timers_.empty()) due = std::min(due, timers_.begin()->first.when);
     if (!is_halted_ && !deadlines_.empty()) due = std::min(due, deadlines_.begin()->first.first);
     const auto next = due == steady_time::max() ? std::nullopt : std::optional(due);
@@ -43939,6 +44351,8 @@ public:
     [[nodiscard]] bool has_succeeded() const noexcept override {
         return result_.has_value() && result_->has_value();
     }
+
+    [[nodiscard]] bool ends_at_stop() const noexcept override { return Call::ends_at_stop; }
 
     abandoned abandon() override {
         auto& protocol = hosted_->protocol_;
@@ -43993,6 +44407,7 @@ decltype(auto) hosted<P>::call(F&& f) {
     host_->assert_own_thread();
     start();
     const auto invoke = [&]() -> decltype(auto) {
+        const detail::counted_scope inside(host_->protocols_on_stack_);
         return std::forward<F>(f)(protocol_, now(), out_);
     };
     const auto go_on = [this] {
@@ -44020,6 +44435,7 @@ template <hostable_protocol P>
 template <class Work>
 void hosted<P>::guard(Work&& work) {
     if (is_torn_) return;
+    const detail::counted_scope inside(host_->protocols_on_stack_);
     detail::try_catch(work, [this] {
         host_->keep_exception();
         tear();
@@ -44109,6 +44525,7 @@ COTERIE_DETAIL_DECL void detail::any_hosted::tear() {
     if (host_->has_log()) host_->observer_->threw(this, what);
     host_->halt_on_failure("an exception has left the state of " + name_ + " unknown: " + what);
     host_->on_protocol_failure();
+    host_->report_failure();
 }
 
 #endif
@@ -44208,7 +44625,7 @@ void hosted<P>::send(const outgoing<std::string, message>& m) {
 COTERIE_DETAIL_DECL bool host::receive(const std::string& from, channel via,
                                        std::span<const std::byte> packet,
                                        const decode_limits& limits) {
-    if (is_halted_) return true;
+    if (is_halted_ || stop_.is_closing) return true;
     decode_limits named = limits;
     named.written_by = wire_release::commit_ec43dc4;
     reader r(packet, named);
@@ -44546,7 +44963,8 @@ COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
     if (!result.has_value()) {
         halt_on_failure("records cannot be written, and this node has stopped: " +
                         to_string(result.error()));
-        return on_storage_failure(result.error());
+        on_storage_failure(result.error());
+        return report_failure();
     }
     ++status_.groups;
     const persist_token durable = p.log_->finish();
@@ -44561,6 +44979,7 @@ COTERIE_DETAIL_DECL void host::finish_store(detail::any_hosted& p,
 #endif
 
 #if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
+#include <list>
 
 // <coterie/sim/protocol_host.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
@@ -44811,7 +45230,9 @@ public:
         return address == peer;
     }
 
-    void stop() { halt("the host was stopped"); }
+    using coterie::host::stop;
+
+    void stop() { end_stop("the host was halted without a handover"); }
 
 private:
     friend class trial;
@@ -44864,7 +45285,7 @@ private:
     std::map<const group_commit*, timer_id> writes_;
     std::map<trace::node_id, peer_state> peers_;
     std::uint64_t streams_ = 0;
-    bool finds_no_room_ = false;
+    bool must_start_again_ = false;
 
     detail::anchor in_datagrams_;
     detail::anchor in_streams_;
@@ -44991,7 +45412,7 @@ COTERIE_DETAIL_DECL expected<any_record_log*, host_error> host::open_log(
         record_log<disk>::open(self_.disk(), "records/" + protocol_name,
                                {.max_record_bytes = largest, .max_collected_bytes = 4 * largest});
     if (log.has_value()) return new record_log_on<disk>(*std::move(log));
-    if (log.error().code == record_log_errc::no_space) finds_no_room_ = true;
+    if (log.error().code == record_log_errc::no_space) must_start_again_ = true;
     return unexpected(storage_error(log.error()));
 }
 
@@ -45010,13 +45431,16 @@ COTERIE_DETAIL_DECL void host::start(program& run) {
 #ifdef __cpp_exceptions
     try {
         run(*this);
-    } catch (const bad_expected_access<host_error>&) {
-        if (!finds_no_room_) throw;
+    } catch (const bad_expected_access<host_error>& thrown) {
+        const host_errc code = thrown.error().code;
+        const bool is_failing = code == host_errc::storage && self_.disk().profile().failure > 0;
+        if (is_failing || code == host_errc::disk_full) must_start_again_ = true;
+        if (!must_start_again_) throw;
     }
 #else
     run(*this);
 #endif
-    if (!finds_no_room_) return;
+    if (!must_start_again_) return;
     world& w = self_.world();
     w.crash(self_.id());
     w.after(std::chrono::seconds(1), [&w, id = self_.id()] {
@@ -45048,6 +45472,7 @@ COTERIE_DETAIL_DECL host::~host() {
 COTERIE_DETAIL_DECL void host::on_storage_failure(const record_log_error& error) {
 
     if (error.code == record_log_errc::record_too_large) self_.note(to_string(error));
+
     self_.world().crash(self_.id());
 }
 
@@ -45069,6 +45494,352 @@ COTERIE_DETAIL_DECL host_traits host::traits() const {
 
 }
 
+// <coterie/sim/procedures.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+class step_done {
+public:
+
+    void operator()() const { *has_succeeded_ = true; }
+    void operator()(const auto& result) const {
+        if (result) (*this)();
+    }
+
+private:
+    friend class cluster_operator;
+    std::shared_ptr<bool> has_succeeded_ = std::make_shared<bool>(false);
+};
+
+struct procedures {
+    using step = callback<void(node&, step_done)>;
+
+    step add_member{};
+
+    step remove_member{};
+
+    step repair{};
+
+    step wait_until_ready{};
+
+    step backup{};
+
+    step restore{};
+
+    callback<void(node&, bool is_leaving, callback<void(bool)> done)> stop{};
+
+    callback<bool(const fault&)> allows{};
+
+    std::chrono::nanoseconds stop_limit = std::chrono::seconds(5);
+
+    std::size_t max_running = 1;
+};
+
+}
+
+// <coterie/sim/cluster_operator.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::sim {
+
+class cluster_operator {
+public:
+
+    cluster_operator(world& w, std::vector<std::string> names);
+    cluster_operator(const cluster_operator&) = delete;
+    cluster_operator& operator=(const cluster_operator&) = delete;
+    ~cluster_operator() { world_->show_to_operator_.reset(); }
+
+    procedures steps;
+
+    [[nodiscard]] const std::vector<std::string>& members() const noexcept { return members_; }
+
+    [[nodiscard]] bool is_joiner(const std::string& name) const {
+        return machines_.contains(name) && machines_.at(name).is_joiner;
+    }
+
+    [[nodiscard]] bool is_upgraded(const std::string& name) const {
+        return machines_.contains(name) && machines_.at(name).is_upgraded;
+    }
+
+    template <class Use>
+    void for_each_host(Use use) {
+        for (const std::string& name : members_)
+            if (host* const found = host_on(machine(name)))
+                world_->on<host>(found->machine().id(), use);
+    }
+
+    [[nodiscard]] std::uint64_t completed(fault_kind kind) const {
+        return completed_.contains(kind) ? completed_.at(kind) : 0;
+    }
+
+    [[nodiscard]] std::string unfinished() const;
+
+private:
+    struct machine_state {
+        bool is_joiner = false;
+        bool is_upgraded = false;
+        std::optional<disk> copy;
+    };
+    struct named_step {
+        const char* name;
+        callback<void(step_done)> attempt;
+    };
+    struct procedure {
+        fault action;
+        std::string place;
+        std::list<named_step> remaining;
+        step_done done;
+    };
+
+    static constexpr std::chrono::milliseconds retry_interval{50};
+
+    [[nodiscard]] node& machine(std::string_view name) const;
+    [[nodiscard]] host* host_on(const node& n) const;
+    void take(fault& f);
+    [[nodiscard]] bool may_begin(const fault& f, const std::string& place);
+    void stop_program(node& n, bool is_leaving, callback<void(bool)> ended);
+    void stop_for_restart(node& n, fault_kind kind, std::chrono::nanoseconds downtime);
+    void plan(procedure& p);
+    void plan_new_disk(procedure& p, node& n);
+    void plan_departure(procedure& p, node& n);
+    void plan_restore(procedure& p);
+    void plan_readiness(procedure& p, node& n);
+    static void plan_step(procedure& p, const char* name, procedures::step& step, node& n);
+    void advance(std::list<procedure>::iterator p);
+    node& add_node(const std::string& place);
+    void retire(node& n);
+
+    world* world_;
+    const std::vector<std::string> first_members_;
+    std::vector<std::string> members_;
+    std::map<std::string, std::string> newest_in_place_;
+    std::map<std::string, machine_state> machines_;
+    std::list<procedure> running_;
+    std::map<fault_kind, std::uint64_t> completed_;
+    std::uint64_t calms_ = 0;
+};
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL cluster_operator::cluster_operator(world& w, std::vector<std::string> names)
+    : world_(&w), first_members_(std::move(names)), members_(first_members_) {
+    COTERIE_ASSERT(!members_.empty() && !w.show_to_operator_);
+    w.show_to_operator_ = [this](fault& f) { take(f); };
+}
+
+COTERIE_DETAIL_DECL std::string cluster_operator::unfinished() const {
+    if (running_.empty() || running_.front().remaining.empty()) return {};
+    std::string text;
+    running_.front().action.append_what(text);
+    return text + ", in " + running_.front().remaining.front().name;
+}
+
+COTERIE_DETAIL_DECL node& cluster_operator::machine(std::string_view name) const {
+    const std::optional<trace::node_id> id = world_->find(name);
+    COTERIE_ASSERT(id.has_value() && "the world lacks a member of the cluster");
+    return world_->at(*id);
+}
+
+COTERIE_DETAIL_DECL host* cluster_operator::host_on(const node& n) const {
+    const bool is_host =
+        n.program_ != nullptr && coterie::detail::is_tag_of<host>(n.program_->type());
+    return is_host ? world_->program<host>(n.id()) : nullptr;
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::take(fault& f) {
+    const std::string place = f.node;
+    const auto rename = [this](std::string& name) {
+        if (newest_in_place_.contains(name)) name = newest_in_place_.at(name);
+    };
+    rename(f.node);
+    rename(f.to);
+    for (std::vector<std::string>& group : f.groups) std::ranges::for_each(group, rename);
+    if (f.kind == fault_kind::calm) ++calms_;
+    if (!detail::is_action(f.kind)) return;
+
+    std::string what;
+    f.append_what(what);
+    if (!may_begin(f, place)) return world_->note("skipped: " + what);
+    world_->note(what);
+    if (f.kind <= fault_kind::downgrade) return stop_for_restart(machine(f.node), f.kind, f.amount);
+    const auto begun = running_.insert(running_.end(), {f, place, {}, {}});
+    plan(*begun);
+    advance(begun);
+}
+
+COTERIE_DETAIL_DECL bool cluster_operator::may_begin(const fault& f, const std::string& place) {
+    const bool is_member = std::ranges::find(members_, f.node) != members_.end();
+    const bool needs_member = f.kind != fault_kind::scale_up && f.kind != fault_kind::restore;
+    if (is_member != needs_member) return false;
+    if (f.kind == fault_kind::scale_down && members_.size() <= 1 + running_.size()) return false;
+    if (f.kind == fault_kind::disk_revert && !machines_[f.node].copy) return false;
+    if (f.kind == fault_kind::restore && completed(fault_kind::backup) == 0) return false;
+    if (f.kind > fault_kind::downgrade && f.kind != fault_kind::disk_copy) {
+
+        for (const procedure& other : running_)
+            if (other.place == place || other.place.empty() || place.empty()) return false;
+        if (running_.size() >= steps.max_running) return false;
+    }
+    if (steps.allows) return steps.allows(f);
+    const bool destroys = f.kind == fault_kind::disk_empty || f.kind == fault_kind::disk_revert ||
+                          f.kind == fault_kind::replace;
+    return !destroys || members_.size() >= first_members_.size();
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::stop_program(node& n, bool is_leaving,
+                                                        callback<void(bool)> ended) {
+    auto end_process = [this, &n, ended = std::move(ended)](bool is_clean) mutable {
+        n.after({}, [this, &n, is_clean, then = std::move(ended)]() mutable {
+            n.note(is_clean ? "has stopped" : "has stopped, and left something behind");
+            world_->crash(n.id());
+            then(is_clean);
+        });
+    };
+    n.after({}, [this, &n, is_leaving, done = std::move(end_process)]() mutable {
+        if (steps.stop) return steps.stop(n, is_leaving, std::move(done));
+        host* const running = host_on(n);
+        if (running == nullptr) return done(true);
+        if (is_leaving) return running->leave(steps.stop_limit, std::move(done));
+        running->stop(steps.stop_limit, std::move(done));
+    });
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::stop_for_restart(node& n, fault_kind kind,
+                                                            std::chrono::nanoseconds downtime) {
+    const bool changes_version = kind == fault_kind::upgrade || kind == fault_kind::downgrade;
+    if (changes_version) machines_[n.name()].is_upgraded = kind == fault_kind::upgrade;
+    stop_program(n, kind == fault_kind::leave, [=, this, &n, calms = calms_](bool  ) {
+        ++completed_[kind];
+
+        if (changes_version || calms_ != calms) return world_->restart(n.id());
+        if (downtime.count() == 0) return;
+        world_->after(downtime, [this, &n] {
+            if (n.state() == node_state::down) world_->restart(n.id());
+        });
+    });
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::plan(procedure& p) {
+    const std::string& name = p.action.node;
+    switch (p.action.kind) {
+        case fault_kind::disk_copy:
+
+            return machines_[name].copy.emplace(machine(name).disk()).crash();
+        case fault_kind::disk_empty:
+        case fault_kind::disk_revert: return plan_new_disk(p, machine(name));
+        case fault_kind::scale_down: return plan_departure(p, machine(name));
+        case fault_kind::backup:
+            COTERIE_ASSERT(steps.backup && steps.restore && "set steps.backup and steps.restore");
+            return plan_step(p, "backup", steps.backup, machine(name));
+        case fault_kind::restore: return plan_restore(p);
+        case fault_kind::replace:
+            retire(machine(name));
+            plan_step(p, "remove_member", steps.remove_member, machine(name));
+            break;
+        default: break;
+    }
+    node& added = add_node(p.place);
+    plan_step(p, "add_member", steps.add_member, added);
+    plan_readiness(p, added);
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::plan_new_disk(procedure& p, node& n) {
+    world_->crash(n.id());
+    machine_state& state = machines_[n.name()];
+    if (p.action.kind == fault_kind::disk_revert && state.copy) {
+        state.copy->set_profile(n.disk().profile());
+        n.disk() = *state.copy;
+    } else {
+        n.disk().wipe();
+        state.is_joiner = true;
+    }
+    world_->restart(n.id());
+    if (steps.repair) {
+        plan_step(p, "repair", steps.repair, n);
+    } else {
+        plan_step(p, "remove_member", steps.remove_member, n);
+        plan_step(p, "add_member", steps.add_member, n);
+    }
+    plan_readiness(p, n);
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::plan_departure(procedure& p, node& n) {
+    plan_step(p, "remove_member", steps.remove_member, n);
+    const auto leave = [this, &n](const step_done& done) {
+        if (n.state() == node_state::down) world_->restart(n.id());
+        stop_program(n, true, [this, &n, done](bool is_clean) {
+            if (!is_clean) return world_->restart(n.id());
+            retire(n);
+            done();
+        });
+    };
+    p.remaining.push_back({"leave", leave});
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::plan_restore(procedure& p) {
+    for (const std::string& name : members_) {
+        node& n = machine(name);
+
+        n.is_retired_ = true;
+        world_->crash(n.id());
+        n.disk().wipe();
+        plan_step(p, "restore", steps.restore, n);
+        const auto start = [this, &n](const step_done& done) {
+            n.is_retired_ = false;
+            world_->restart(n.id());
+            done();
+        };
+        p.remaining.push_back({"start", start});
+    }
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::plan_readiness(procedure& p, node& n) {
+    const auto wait = [this, &n](const step_done& done) {
+        if (steps.wait_until_ready) return steps.wait_until_ready(n, done);
+        if (host_on(n) == nullptr) return done(n.state() == node_state::up);
+        host_on(n)->wait_until_ready(std::chrono::seconds(5), done);
+    };
+    p.remaining.push_back({"wait_until_ready", wait});
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::plan_step(procedure& p, const char* name,
+                                                     procedures::step& step, node& n) {
+    if (step) p.remaining.push_back({name, [&step, &n](const step_done& done) { step(n, done); }});
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::advance(std::list<procedure>::iterator p) {
+    for (; !p->remaining.empty(); p->remaining.pop_front()) {
+        const auto& has_succeeded = p->done.has_succeeded_;
+        const bool is_in_flight = has_succeeded.use_count() > 1;
+        if (!*has_succeeded && !is_in_flight) p->remaining.front().attempt(p->done);
+        if (!*has_succeeded) return world_->after(retry_interval, [this, p] { advance(p); });
+        p->done = {};
+    }
+    ++completed_[p->action.kind];
+    running_.erase(p);
+}
+
+COTERIE_DETAIL_DECL node& cluster_operator::add_node(const std::string& place) {
+    std::string name = place;
+    for (int number = 2; world_->find(name); ++number) name = place + '-' + std::to_string(number);
+    newest_in_place_[place] = name;
+    members_.push_back(name);
+    machines_[name].is_joiner = true;
+
+    for (const std::string& other : members_) machines_[name].is_upgraded |= is_upgraded(other);
+    node& first = machine(first_members_.front());
+    const auto same_program = [&first](node& self) { return first.make_program_(self); };
+    return world_->at(world_->add_machine(name, same_program));
+}
+
+COTERIE_DETAIL_DECL void cluster_operator::retire(node& n) {
+    n.is_retired_ = true;
+    world_->crash(n.id());
+    std::erase(members_, n.name());
+}
+
+#endif
+
+}
+
 // <coterie/sim/nemesis.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
@@ -45079,6 +45850,7 @@ public:
     bool apply(const fault& f);
 
 private:
+    bool apply_to_world(const fault& f);
     bool apply_to_link(const fault& f, trace::node_id from, trace::node_id to);
     void apply_to_node(const fault& f, trace::node_id id);
     void apply_to_clock(const fault& f, trace::node_id id);
@@ -45169,6 +45941,19 @@ COTERIE_DETAIL_DECL nemesis::nemesis(world& w) : world_(&w), nodes_(w.node_count
 }
 
 COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
+    if (world_->show_to_operator_) {
+        fault renamed = f;
+        world_->show_to_operator_(renamed);
+        return detail::is_action(f.kind) || apply_to_world(renamed);
+    }
+    if (!detail::is_action(f.kind)) return apply_to_world(f);
+    std::string what;
+    f.append_what(what);
+    std::fputs((what + " is skipped: the world has no sim::cluster_operator\n").c_str(), stderr);
+    return false;
+}
+
+COTERIE_DETAIL_DECL bool nemesis::apply_to_world(const fault& f) {
     const std::optional<trace::node_id> node = world_->find(f.node);
     const std::optional<trace::node_id> to = world_->find(f.to);
     if ((!node && !f.node.empty()) || (!to && !f.to.empty())) return false;
@@ -45329,6 +46114,8 @@ public:
 
     const std::vector<std::string> names;
 
+    cluster_operator operators{world, names};
+
     [[nodiscard]] int operations() const noexcept { return static_cast<int>(times_.size()); }
 
     template <class Program, class... Arguments>
@@ -45483,6 +46270,14 @@ inline void trial::check_setup() {
 
     std::vector<std::string> all = detail::client_names(options_.clients);
     for (trace::node_id id = 0; id < world.node_count(); ++id) all.push_back(world.at(id).name());
+    for (const std::string& name : detail::place_names(options_))
+        if (options_.faults.weights.scale_up > 0) all.push_back(name);
+    for (const fault& f : faults_.faults) {
+        if (f.kind == fault_kind::scale_up) all.push_back(f.node);
+        if (f.kind == fault_kind::backup)
+            expect(operators.steps.backup && operators.steps.restore,
+                   "invalid test: set backup and restore in run.operators.steps");
+    }
     expect(!find_unknown_node(faults_, all), "invalid setup: a fault names an unknown node");
     for (const fault& f : faults_.faults)
         expect(f.at - options_.faults.duration <= options_.faults.calm,
@@ -45532,7 +46327,8 @@ inline void trial::run_for(std::chrono::nanoseconds d) {
 }
 
 inline void trial::start_operation() {
-    const std::string& name = names[coterie::detail::index_below(random_, names.size())];
+    const std::vector<std::string>& members = operators.members();
+    const std::string& name = members[coterie::detail::index_below(random_, members.size())];
     const std::optional<trace::node_id> id = world.find(name);
     COTERIE_ASSERT(id.has_value());
     node& chosen = world.at(*id);
@@ -45563,17 +46359,20 @@ inline void trial::run_calm() {
         std::max<std::chrono::nanoseconds>(options_.faults.calm, std::chrono::minutes(1));
     std::chrono::nanoseconds idle{};
     std::map<trace::node_id, int> restarts;
-    while (idle < (unfinished_ > 0 ? patience : options_.faults.calm)) {
-        const int before = unfinished_;
+    const auto pending = [this] { return unfinished_ + (operators.unfinished().empty() ? 0 : 1); };
+    while (idle < (pending() > 0 ? patience : options_.faults.calm)) {
+        const int before = pending();
         run_for(step);
-        idle = unfinished_ == before ? idle + step : std::chrono::nanoseconds();
+        idle = pending() == before ? idle + step : std::chrono::nanoseconds();
 
         for (trace::node_id id = 0; id < world.node_count(); ++id) {
-            if (world.at(id).state() != node_state::down) continue;
+            if (world.at(id).state() != node_state::down || world.at(id).is_retired_) continue;
             expect(++restarts[id] <= 10, "crash loop in the calm: " + world.at(id).name());
             world.restart(id);
         }
     }
+    expect(operators.unfinished().empty(),
+           "a procedure does not end in the calm: " + operators.unfinished());
     expect(unfinished_ == 0, "no progress: an operation does not end in the calm");
 }
 
@@ -50611,6 +51410,8 @@ struct raft_status {
 
     std::uint64_t snapshot_size = 0;
 
+    std::vector<std::string> awaited{};
+
     void append_to(std::string& out) const;
 };
 
@@ -50649,6 +51450,9 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
     append_field(out, "cluster_id", cluster_id);
     append_field(out, "is_hibernating", is_hibernating);
     if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
+    std::string names;
+    for (const std::string& name : awaited) names += (names.empty() ? "" : " ") + name;
+    if (!names.empty()) append_field(out, "awaited", names);
 }
 
 #endif
@@ -52242,6 +53046,21 @@ struct raft_state {
         bool is_installed = false;
     };
 
+    struct ready_probe {
+        std::uint64_t read = 0;
+        steady_time began;
+        steady_time proven_at = steady_time::min();
+    };
+
+    struct stop_state {
+        std::uint64_t last_entry = 0;
+        steady_time patient_until = steady_time::min();
+        bool had_leader = false;
+        bool declines_to_lead = false;
+        quorum::node_set asked;
+        steady_time asked_at = steady_time::min();
+    };
+
     raft_state(raft_identity identity, raft_options options);
     raft_state(const raft_state& other);
     raft_state(raft_state&& other) noexcept;
@@ -52261,6 +53080,14 @@ struct raft_state {
     }
     void begin_progress(std::size_t peer, std::uint64_t next, steady_time now);
     [[nodiscard]] bool may_hibernate(std::uint64_t last, steady_time now) const noexcept;
+    [[nodiscard]] bool is_recent(steady_time then, steady_time now) const noexcept {
+        return now < saturating_add(then, 3 * options_.heartbeat_interval);
+    }
+
+    [[nodiscard]] bool expects_progress(steady_time now) const noexcept {
+        return now < stopping_.patient_until &&
+               is_recent(role_ == raft_role::leader ? quorum_at_ : silent_since_, now);
+    }
 
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(
         std::string_view name) const noexcept {
@@ -52381,6 +53208,9 @@ struct raft_state {
     std::uint64_t refused_proposals_ = 0;
     std::uint64_t too_large_snapshots_ = 0;
     std::uint64_t snapshots_installed_ = 0;
+
+    ready_probe probe_;
+    stop_state stopping_;
 };
 
 }
@@ -52603,7 +53433,9 @@ public:
     [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
 
     [[nodiscard]] raft_status status() const {
-        return raft_state::status(log_.first(), last_index());
+        raft_status s = raft_state::status(log_.first(), last_index());
+        s.awaited = awaited_voters();
+        return s;
     }
 
     result<std::uint64_t> propose(std::span<const Command> commands, steady_time now, output& out);
@@ -52685,6 +53517,12 @@ public:
         peers_[at].backoff = {};
         wake(now, out);
     }
+
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+
+    [[nodiscard]] std::string why_still_needed(steady_time now) const;
+
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
 
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
@@ -52796,6 +53634,8 @@ private:
 
     [[nodiscard]] bool may_campaign() const noexcept;
     [[nodiscard]] bool is_alone() const noexcept;
+    [[nodiscard]] bool needs_all_votes() const noexcept;
+    [[nodiscard]] std::vector<std::string> awaited_voters() const;
     void begin_election(raft_role as, bool is_handed_over, steady_time now, output& out);
     result<void> take_vote_request(const std::string& from, const message& m, steady_time now,
                                    output& out);
@@ -52808,6 +53648,7 @@ private:
         raft_state::begin_progress(peer, log_.next(), now);
     }
     bool hand_over_to(std::size_t peer, output& out);
+    std::string seek_successor(steady_time now, output& out);
 
     [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::size_t> check_commands(
         std::span<const Command> commands);
@@ -52859,6 +53700,7 @@ private:
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
     void judge_round(steady_time now, output& out);
     void begin_reads(steady_time now, output& out);
+    void end_read(std::uint64_t number, raft_event::kind how, output& out);
     void release_reads(output& out);
     void fail_reads(output& out);
     void expire_reads(steady_time now, output& out);
@@ -52887,6 +53729,7 @@ private:
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
         std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
+    [[nodiscard]] bool names_disk_of(const std::string& node) const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
     [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
@@ -53856,6 +54699,14 @@ public:
         if (!stopped_by_) raft_.met(peer, now, out);
     }
 
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+
+    [[nodiscard]] std::string why_still_needed(steady_time now) const {
+        return raft_.why_still_needed(now);
+    }
+
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
+
     auto take_changed_members() { return raft_.take_changed_members(); }
 
 private:
@@ -53972,6 +54823,7 @@ private:
     steady_time retry_at_ = steady_time::max();
     nanoseconds patience_{};
     std::uint64_t waited_for_ = 0;
+    steady_time finish_by_ = steady_time::max();
     std::string leader_;
     std::uint64_t term_ = 0;
 
@@ -54036,8 +54888,7 @@ void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, ste
         if (m.kind == raft_kind::heartbeat_answer)
             p.reads_version_2 = m.clock >= detail::version_2_bit;
 
-        if (m.term >= term_ && m.disk != 0 && m.disk != p.disk &&
-            detail::disk_number(counted_members(), p.name) == 0 &&
+        if (m.term >= term_ && m.disk != 0 && m.disk != p.disk && !names_disk_of(p.name) &&
             std::exchange(p.disk, m.disk) != 0)
             begin_progress(peer, now);
     }
@@ -54089,7 +54940,12 @@ bool basic_raft<C, E, M>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
     return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
-           term_ < max_index;
+           term_ < max_index && !stopping_.declines_to_lead;
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::needs_all_votes() const noexcept {
+    return disk_ != 0 && latest_members().disks.empty();
 }
 
 template <replicable C, class E, class M>
@@ -54197,8 +55053,7 @@ void basic_raft<C, E, M>::count_vote(std::size_t peer, bool yes, steady_time now
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::judge_election(steady_time now, output& out) {
     vote_result standing = quorums_.votes(granted_, refused_);
-
-    if (last_index() == 0 && disk_ != 0 && standing == vote_result::won &&
+    if (needs_all_votes() && standing == vote_result::won &&
         !quorums_.voters().is_subset_of(granted_))
         standing = refused_.empty() ? vote_result::pending : vote_result::lost;
     if (standing == vote_result::lost) return follow(term_, {}, now, out);
@@ -54485,8 +55340,7 @@ COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
     steady_time latest = quorum_at_;
     if (!is_hibernating_) latest = std::max(latest, heartbeat_at_ - options_.heartbeat_interval);
     for (const peer_progress& p : peers_) latest = std::max(latest, p.heard_at);
-    s.has_quorum =
-        is_hibernating_ || latest < saturating_add(quorum_at_, 3 * options_.heartbeat_interval);
+    s.has_quorum = is_hibernating_ || is_recent(quorum_at_, latest);
     s.has_lease = !is_hibernating_ && has_lease(latest);
     for (std::size_t i = 0; i < peers_.size(); ++i) {
         const peer_progress& p = peers_[i];
@@ -54565,6 +55419,12 @@ void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
     (void)try_commit(now, out);
     send_appends(now, out);
     begin_reads(now, out);
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::names_disk_of(const std::string& node) const noexcept {
+    const configuration& binding = members_.disks.empty() ? latest_members() : counted_members();
+    return detail::disk_number(binding, node) != 0;
 }
 
 template <replicable C, class E, class M>
@@ -54818,9 +55678,7 @@ auto basic_raft<C, E, M>::check_sender(const std::string& from, const message& m
     if (peer == nobody || m.disk == 0) return peer;
     peer_progress& p = peers_[peer];
 
-    if (p.disk == m.disk || is_for_followers(m.kind) ||
-        detail::disk_number(counted_members(), p.name) == 0)
-        return peer;
+    if (p.disk == m.disk || is_for_followers(m.kind) || !names_disk_of(p.name)) return peer;
 
     const bool is_fresh = m.kind == raft_kind::heartbeat_answer && m.number > p.match_round;
     if (role_ == raft_role::leader &&
@@ -55321,12 +56179,19 @@ void basic_raft<C, E, M>::begin_reads(steady_time now, output& out) {
 }
 
 template <replicable C, class E, class M>
+void basic_raft<C, E, M>::end_read(std::uint64_t number, raft_event::kind how, output& out) {
+    if (number != probe_.read) return tell({.what = how, .index = number}, out);
+    probe_.read = 0;
+    if (how == raft_event::kind::readable) probe_.proven_at = probe_.began;
+}
+
+template <replicable C, class E, class M>
 void basic_raft<C, E, M>::release_reads(output& out) {
     erase_reads([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
             if (r.index > applied_) return false;
-            tell({.what = raft_event::kind::readable, .index = r.number}, out);
+            end_read(r.number, raft_event::kind::readable, out);
         } else {
             message& m = send(r.from, raft_kind::read_answer, out);
             m.yes = true;
@@ -55347,7 +56212,7 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
     erase_reads([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
-        if (r.from.empty()) tell({.what = raft_event::kind::read_failed, .index = r.number}, out);
+        if (r.from.empty()) end_read(r.number, raft_event::kind::read_failed, out);
         return true;
     });
 }
@@ -55949,6 +56814,13 @@ std::uint64_t basic_raft<C, E, M>::first_kept(const raft_snapshot& s, bool keeps
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::begin_snapshot(std::size_t peer, steady_time now, output& out) {
+
+    if (disk_ != 0 && members_.disks.empty()) {
+        quorum::node_set with_state;
+        for (unsigned i = 0; i < peers_.size(); ++i)
+            if (peers_[i].next >= log_.first()) with_state.insert(i);
+        if (quorums_.is_commit_quorum(with_state)) return;
+    }
     peer_progress& p = peers_[peer];
     if (!p.was_heard) return;
 
@@ -56207,6 +57079,108 @@ COTERIE_DETAIL_DECL bool detail::raft_state::complete_arrival() {
 }
 
 #endif
+
+}
+
+// <coterie/consensus/impl/raft/stop_and_ready.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+template <replicable C, class E, class M>
+std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady_time now,
+                                               output& out) {
+    if (stop.stage == stop_stage::departing) return {};
+    if (stop.stage == stop_stage::finishing) {
+        if (stopping_.patient_until == steady_time::min()) {
+            stopping_.patient_until = saturating_add(now, options_.election_timeout);
+            stopping_.last_entry = last_index();
+        }
+        const bool is_unsure = leader_.empty() && latest_members().counts(identity_.name);
+        if (stop.is_leaving && is_unsure && now < stopping_.patient_until)
+            return "no leader is known";
+        stopping_.had_leader = !leader_.empty();
+        const bool waits = commit_ < stopping_.last_entry && expects_progress(now);
+        return waits ? "entries are not committed" : "";
+    }
+
+    if (!std::exchange(stopping_.declines_to_lead, true)) {
+        stopping_.patient_until = saturating_add(now, options_.election_timeout);
+        if (role_ == raft_role::pre_candidate) follow(term_, {}, now, out);
+        if (role_ == raft_role::leader) {
+
+            wake(now, out);
+            for (peer_progress& p : peers_) p.was_heard = false;
+            send_heartbeats(now, out);
+        }
+    }
+    if (role_ == raft_role::leader) return seek_successor(now, out);
+
+    const bool is_electing = !vote_.empty() && term_of(commit_) != term_;
+    return is_electing && expects_progress(now) ? "an election is in progress" : "";
+}
+
+template <replicable C, class E, class M>
+std::string basic_raft<C, E, M>::why_still_needed(steady_time  ) const {
+    const bool is_voter = latest_members().counts(identity_.name) && !has_lost_disk();
+    const bool is_current = stopping_.had_leader || !leader_.empty() || is_alone();
+    return is_voter && is_current ? "this node is still a voter; remove it first" : "";
+}
+
+template <replicable C, class E, class M>
+std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
+    if (!successor_.empty() && is_recent(stopping_.asked_at, now))
+        return successor_ + " has not taken over the leadership";
+    successor_.clear();
+
+    const auto rank = [&](std::size_t i) {
+        return std::pair(peers_[i].match, peers_[i].was_heard);
+    };
+    std::size_t best = nobody;
+    for (unsigned i = 0; i < peers_.size(); ++i) {
+        if (i == self_ || peers_[i].is_learner || stopping_.asked.contains(i)) continue;
+        if (is_recent(peers_[i].heard_at, now) && (best == nobody || rank(i) > rank(best)))
+            best = i;
+    }
+    if (best == nobody) return {};
+    if (peers_[best].was_heard) {
+        stopping_.asked.insert(static_cast<unsigned>(best));
+        stopping_.asked_at = now;
+        std::ignore = transfer_to(peers_[best].name, now, out);
+    }
+    return peers_[best].name + " has not taken over the leadership";
+}
+
+template <replicable C, class E, class M>
+std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+    if (has_lost_disk()) return "this node has lost its disk; remove it and add it again";
+    if (const std::vector<std::string> awaited = awaited_voters(); !awaited.empty())
+        return "the first voter " + awaited.front() + " has not responded";
+    if (last_index() == 0 && !leader_.empty())
+        return "no entry has come from " + leader_ + ": this node is new, or has lost its disk";
+    if (!members_.contains(identity_.name)) return "this node is not a member yet, or was removed";
+    if (arriving_.is_installed) return "the stored snapshot is not loaded";
+
+    if (probe_.proven_at < since && probe_.read == 0) {
+
+        probe_.read = last_read_ + 1;
+        probe_.began = now;
+        if (!read(now, out).has_value()) probe_.read = 0;
+    }
+    if (probe_.proven_at >= since) return {};
+    if (leader_.empty()) return "no leader is known";
+    if (applied_ < commit_) return "committed entries are not applied";
+    if (role_ == raft_role::leader) return "no quorum has confirmed this leader";
+    return "this node has not caught up with the leader " + leader_;
+}
+
+template <replicable C, class E, class M>
+std::vector<std::string> basic_raft<C, E, M>::awaited_voters() const {
+    std::vector<std::string> names;
+    if (!leader_.empty() || !needs_all_votes()) return names;
+    for (unsigned i = 0; i < peers_.size(); ++i)
+        if (i != self_ && !peers_[i].is_learner && !granted_.contains(i) && !refused_.contains(i))
+            names.push_back(peers_[i].name);
+    return names;
+}
 
 }
 
@@ -56514,6 +57488,28 @@ auto basic_replicated<S, M>::read(steady_time now, output& out) -> result<std::u
     const result<std::uint64_t> number = raft_.read(now, out);
     settle(now, out);
     return number;
+}
+
+template <replicable_machine S, class M>
+std::string basic_replicated<S, M>::continue_stop(const stop_progress& stop, steady_time now,
+                                                  output& out) {
+    if (stopped_by_) return {};
+    std::string awaited = raft_.continue_stop(stop, now, out);
+    settle(now, out);
+
+    finish_by_ = std::min(finish_by_, saturating_add(now, 3 * options_.raft.heartbeat_interval));
+    if (stop.stage == stop_stage::finishing && begin_ < requests_.size() && now < finish_by_)
+        return "commands are in flight";
+    return awaited;
+}
+
+template <replicable_machine S, class M>
+std::string basic_replicated<S, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+    if (std::string problem = storage_problem(); !problem.empty()) return problem;
+    if (stopped_by_) return describe(*stopped_by_);
+    if constexpr (is_stored)
+        if (disk_.is_stalled()) return "the state store has stalled";
+    return raft_.why_not_ready(since, now, out);
 }
 
 }
@@ -58718,6 +59714,12 @@ struct store_message {
     }
 };
 
+namespace detail {
+
+inline constexpr const char* cluster_entry = "cluster 1";
+
+}
+
 }
 
 template <>
@@ -58916,6 +59918,7 @@ public:
     }
 
 private:
+    friend class client;
 
     struct call {
         request asked;
@@ -58969,6 +59972,12 @@ private:
     [[nodiscard]] bool is_final(call& c, store_errc error) const noexcept;
     void retry_due(steady_time now);
     void check_revision(const call& c, const reply& answer, steady_time now);
+    void check_cluster(const reply& answer, steady_time now);
+    void probe(steady_time now);
+    [[nodiscard]] bool is_writing(std::uint64_t last_owner) const;
+    [[nodiscard]] bool is_unreachable() const noexcept {
+        return failovers_ - failovers_at_response_ >= options_.servers.size();
+    }
 
     [[nodiscard]] bool is_too_short(std::chrono::nanoseconds ttl) const noexcept {
         return ttl / 2 < options_.lease.stop_time;
@@ -59011,6 +60020,7 @@ private:
     std::size_t server_ = 0;
     std::optional<std::size_t> failed_server_;
     std::uint64_t failovers_ = 0;
+    std::uint64_t failovers_at_response_ = 0;
     std::uint64_t next_question_;
     std::uint64_t sent_ = 0;
     std::uint64_t leases_ = 0;
@@ -59018,7 +60028,10 @@ private:
     std::uint64_t next_lane_ = 0;
     std::uint64_t highest_ = 0;
     std::uint64_t newest_ = 0;
+
     std::uint64_t check_ = 0;
+    steady_time confirmed_at_ = steady_time::min();
+    std::uint64_t cluster_ = 0;
     std::string reason_;
     retry::exponential_backoff<>::state_type poll_delays_{};
     steady_time check_at_ = steady_time::max();
@@ -59138,9 +60151,11 @@ COTERIE_DETAIL_DECL void session::receive(const store_message& m, steady_time no
     const std::uint64_t question = at->first;
     calls_.erase(at);
     reason_.clear();
+    failovers_at_response_ = failovers_;
     if (done.asked.what == request_kind::poll) poll_delays_ = {};
     finish(question, done, m.answer, now);
     check_revision(done, m.answer, now);
+    check_cluster(m.answer, now);
     if (!queue_.empty()) want_lease(now);
 }
 
@@ -59231,6 +60246,7 @@ COTERIE_DETAIL_DECL void session::finish_grant(const call& c, reply answer, stea
         ++leases_;
         lease_.grant(answer.lease, answer.ttl, c.asked_at);
         newest_ = 0;
+        cluster_ = 0;
         return send_queued(now);
     }
     for (queued& q : std::exchange(queue_, {}))
@@ -59243,6 +60259,7 @@ COTERIE_DETAIL_DECL void session::finish_grant(const call& c, reply answer, stea
 COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& answer,
                                                  steady_time now) {
     if (c.asked.what == request_kind::poll || answer.error != store_errc::none) return;
+    confirmed_at_ = std::max(confirmed_at_, c.asked_at);
     highest_ = std::max(highest_, answer.revision);
     newest_ = std::max(newest_, answer.revision);
     if (answer.revision == 0 || answer.revision >= c.newest || answer.is_lower_bound) return;
@@ -59250,6 +60267,19 @@ COTERIE_DETAIL_DECL void session::check_revision(const call& c, const reply& ans
         reason_ = "the store was restored from a backup";
         return abandon_lease(now);
     }
+    probe(now);
+}
+
+COTERIE_DETAIL_DECL void session::check_cluster(const reply& answer, steady_time now) {
+    if (answer.lease == 0 || answer.keys.empty() || answer.keys[0].value != detail::cluster_entry)
+        return;
+    if (cluster_ == 0) cluster_ = answer.keys[0].created;
+    if (cluster_ == answer.keys[0].created) return;
+    reason_ = "the store was restored, and has another cluster id";
+    abandon_lease(now);
+}
+
+COTERIE_DETAIL_DECL void session::probe(steady_time now) {
     if (!calls_.contains(check_))
         check_ = begin(
             {.asked = {.what = request_kind::list, .keys = {.key = options_.marks + '0'}}}, now);
@@ -59431,6 +60461,12 @@ COTERIE_DETAIL_DECL void session::finish(std::uint64_t question, const call& c, 
         default:
             if (question != check_) report(c.owner, c.asked.what, std::move(answer), question);
     }
+}
+
+COTERIE_DETAIL_DECL bool session::is_writing(std::uint64_t last_owner) const {
+    for (const auto& [question, c] : calls_)
+        if (c.asked.what < request_kind::list && c.owner != 0 && c.owner <= last_owner) return true;
+    return std::ranges::any_of(queue_, [&](const queued& q) { return q.owner <= last_owner; });
 }
 
 COTERIE_DETAIL_DECL bool session::take_back(std::uint64_t owner) {
@@ -59701,6 +60737,14 @@ public:
 
     void stop(const task_context& c) { leave({.what = client_event::released}, c); }
 
+    void lose(const task_context& c) {
+        c.drop();
+        held_.clear(c);
+        c.store.take_back(c.number);
+        if (!is_ending()) why_ = {.what = client_event::lost};
+        finish(c);
+    }
+
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
 
     [[nodiscard]] bool is_held() const noexcept { return step_ == step::held; }
@@ -59758,13 +60802,6 @@ private:
     void finish(const task_context& c) {
         step_ = step::done;
         tell_why(c);
-    }
-    void lose(const task_context& c) {
-        c.drop();
-        held_.clear(c);
-        c.store.take_back(c.number);
-        if (!is_ending()) why_ = {.what = client_event::lost};
-        finish(c);
     }
     void pass(std::uint64_t revision, const task_context& c);
     void check_place(const task_context& c);
@@ -59923,6 +60960,7 @@ struct store_call : coterie::detail::call_type<client_event, store_errc, Effect>
 class lock_call : public store_call<call_effect::none> {
 public:
     static constexpr bool can_undo = true;
+    static constexpr bool ends_at_stop = true;
 
     lock_call(std::vector<std::string> names, lock_options options)
         : names_(std::move(names)), options_(std::move(options)) {}
@@ -60381,7 +61419,13 @@ public:
     void take_held(const session_result& r, const task_context& c);
     void stop(const task_context& c);
 
+    void lose(const task_context& c) {
+        if (!is_ending_) why_ = {.what = client_event::lost};
+        finish(why_, c);
+    }
+
     [[nodiscard]] bool is_done() const noexcept { return step_ == step::done; }
+    [[nodiscard]] bool is_held() const noexcept { return step_ == step::held && !is_ending_; }
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
         const steady_time next = std::min({next_at_, wait_end(), held_.due()});
         return next == steady_time::max() || step_ == step::done ? std::nullopt
@@ -60482,10 +61526,6 @@ private:
         c.store.take_back(c.number);
         step_ = step::done;
         c.tell(std::move(e));
-    }
-    void lose(const task_context& c) {
-        if (!is_ending_) why_ = {.what = client_event::lost};
-        finish(why_, c);
     }
     void leave(client_event why, const task_context& c);
     void give_back(const task_context& c);
@@ -60803,6 +61843,10 @@ public:
 
     void run_on(const host_traits& host) noexcept { session_.run_on(host); }
 
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
+
     static void start(steady_time  , output&  ) {}
     expected<void, error> receive(const std::string& from, const message& m, steady_time now,
                                   output& out);
@@ -60872,6 +61916,7 @@ private:
     std::set<std::pair<steady_time, std::uint64_t>> due_;
     std::uint64_t lease_ = 0;
     std::uint64_t next_ = 1;
+    std::uint64_t stopped_before_ = 0;
 };
 
 #if COTERIE_DETAIL_DEFINITIONS
@@ -60904,6 +61949,8 @@ COTERIE_DETAIL_DECL auto client::reschedule(entries::iterator at) -> entries::it
 
 COTERIE_DETAIL_DECL std::uint64_t client::begin(task t, steady_time now, output& out) {
     const std::uint64_t number = next_++;
+
+    if (stopped_before_ != 0 && !std::holds_alternative<single_request>(t)) return number;
     advance(tasks_.emplace(number, entry{.what = std::move(t)}).first, now, out);
     settle(now, out);
     return number;
@@ -60959,6 +62006,33 @@ COTERIE_DETAIL_DECL std::uint64_t client::close(steady_time now, output& out) {
     session_.close(next_, now);
     return begin(single_request{.until = saturating_add(now, session_.options().timeout)}, now,
                  out);
+}
+
+COTERIE_DETAIL_DECL std::string client::continue_stop(const stop_progress& stop, steady_time now,
+                                                      output& out) {
+    if (stopped_before_ == 0) stopped_before_ = next_;
+    const auto end_task = [&stop](auto& t, const detail::task_context& c) {
+        if constexpr (requires { t.is_held(); }) {
+            if (!t.is_held()) return t.stop(c);
+            if (stop.stage != stop_stage::departing) return;
+            c.store.reason_ = "the host was stopped";
+            t.lose(c);
+        }
+    };
+    for (auto at = tasks_.begin(); at != tasks_.end();) at = with(at, now, out, end_task);
+    settle(now, out);
+
+    if (stop.stage != stop_stage::finishing || session_.is_unreachable()) return {};
+    return session_.is_writing(stopped_before_ - 1) ? "changes are in flight" : "";
+}
+
+COTERIE_DETAIL_DECL std::string client::why_not_ready(steady_time since, steady_time now,
+                                                      output& out) {
+    if (session_.confirmed_at_ >= since) return {};
+    session_.probe(now);
+    settle(now, out);
+    return "the store has not served a read through " +
+           session_.options().servers[session_.server_];
 }
 
 COTERIE_DETAIL_DECL bool client::holds(std::uint64_t lock, steady_time now) const {
@@ -61665,7 +62739,11 @@ public:
 
     void look_after_leases(bool does, steady_time now);
 
+    void set_has_leader(bool has_leader) noexcept { has_leader_ = has_leader; }
+
     void run_on(const host_traits& host) noexcept { host_ = host; }
+
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
 
     void start(steady_time now, output& out);
     expected<void, error> receive(const std::string& from, const message& m, steady_time now,
@@ -61706,6 +62784,8 @@ private:
     std::uint64_t next_ = 1;
     std::uint64_t refused_ = 0;
     bool looks_after_leases_ = false;
+    bool has_leader_ = true;
+    bool is_stopping_ = false;
     steady_time check_at_ = steady_time::max();
     steady_time polls_until_ = steady_time::max();
 };
@@ -61726,6 +62806,20 @@ COTERIE_DETAIL_DECL void server::start(steady_time now, output&  ) {
     const auto passed = std::chrono::floor<std::chrono::microseconds>(now.time_since_epoch());
     own_ = keyspace(options_.limits, 1 + static_cast<std::uint64_t>(passed.count()));
     look_after_leases(true, now);
+}
+
+COTERIE_DETAIL_DECL std::string server::continue_stop(const stop_progress& stop, steady_time now,
+                                                      output& out) {
+
+    constexpr std::chrono::seconds patience(1);
+    is_stopping_ = true;
+    for (auto at = waiting_.begin(); at != waiting_.end();) {
+        const auto& [number, w] = *at++;
+        const bool is_late = stop.stage != stop_stage::finishing || w.until <= now - patience;
+        if (is_late || w.asked.what == request_kind::poll)
+            finish(number, {.error = store_errc::no_answer}, out);
+    }
+    return waiting_.empty() ? "" : "requests are in flight";
 }
 
 COTERIE_DETAIL_DECL std::uint64_t server::ask(request q, steady_time now, output& out) {
@@ -61752,7 +62846,8 @@ COTERIE_DETAIL_DECL std::uint64_t server::begin(waiting_request w, steady_time n
     }
     const request& asked = waiting_.emplace(number, std::move(w)).first->second.asked;
 
-    if (waiting_.size() > (is_poll ? options_.max_waiting / 2 : options_.max_waiting)) {
+    if (is_stopping_ ||
+        waiting_.size() > (is_poll ? options_.max_waiting / 2 : options_.max_waiting)) {
         finish(number, {.error = store_errc::unavailable}, out);
     } else if (keyspace::sets_limits(asked)) {
         finish(number, {.error = store_errc::invalid}, out);
@@ -61822,7 +62917,9 @@ COTERIE_DETAIL_DECL void server::changed(steady_time now, output& out) {
         auto& [number, w] = *at++;
         if (w.asked.what != request_kind::poll) continue;
         if (w.until <= now || keys().has_news(w.asked.keys, w.asked.revision)) {
-            finish(number, keys().read(w.asked), out);
+            const bool is_stale = w.until <= now && !has_leader_;
+            finish(number,
+                   is_stale ? reply{.error = store_errc::unavailable} : keys().read(w.asked), out);
             continue;
         }
 
@@ -61919,11 +63016,17 @@ inline void pass_on(const server_event& e, hosted<server>& clients, hosted<repli
     });
 }
 
-inline void pass_back(const replicated_keys::event& e, const std::string& own, server& s,
-                      steady_time now, server::output& out) {
+inline reply with_cluster(reply answer, std::uint64_t cluster) {
+    if (answer.lease != 0)
+        answer.keys.push_back({.key = {}, .value = cluster_entry, .created = cluster});
+    return answer;
+}
+
+inline void pass_back(const replicated_keys::event& e, const std::string& own,
+                      std::uint64_t cluster, server& s, steady_time now, server::output& out) {
     switch (e.what) {
         case consensus::replicated_event_kind::answered:
-            return s.applied(name_of_command(e.number), e.answer, out);
+            return s.applied(name_of_command(e.number), with_cluster(e.answer, cluster), out);
         case consensus::replicated_event_kind::lost:
             return s.applied(name_of_command(e.number), {.error = store_errc::no_answer}, out);
         case consensus::replicated_event_kind::readable:
@@ -61932,6 +63035,7 @@ inline void pass_back(const replicated_keys::event& e, const std::string& own, s
             return s.confirmed(name_of_read(e.number), false, out);
         case consensus::replicated_event_kind::applied: return s.changed(now, out);
         case consensus::replicated_event_kind::leader_changed:
+            s.set_has_leader(!e.node.empty());
             return s.look_after_leases(e.node == own, now);
         default: return;
     }
@@ -61966,7 +63070,7 @@ COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_serve
         });
     both.keys->on_event([both, own = node.name()](const replicated_keys::event& e) {
         both.clients->call([&](server& s, steady_time now, server::output& out) {
-            detail::pass_back(e, own, s, now, out);
+            detail::pass_back(e, own, both.keys->protocol().log().cluster_id(), s, now, out);
         });
     });
     return both;
@@ -64248,6 +65352,10 @@ public:
 
     void met(const std::string& peer, steady_time now, output& out);
 
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+
+    [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
+
 private:
     using row_id = detail::member_rows::row_id;
     using nanoseconds = std::chrono::nanoseconds;
@@ -64415,6 +65523,7 @@ private:
     std::size_t next_contact_ = 0;
     std::size_t configured_contacts_ = 0;
     std::uint64_t broadcast_number_ = 0;
+    bool has_joined_ = false;
     bool has_just_joined_ = false;
     bool is_replaced_ = false;
     std::uint32_t sequence_ = 0;
@@ -64753,6 +65862,29 @@ void basic_swim<M>::leave(steady_time now, output& out) {
     spread(self, t);
     gossip_at_ = t;
     gossip(t, out);
+}
+
+template <class M>
+std::string basic_swim<M>::continue_stop(const stop_progress& stop, steady_time now, output& out) {
+    if (stop.stage != stop_stage::departing) return {};
+    if (stop.is_leaving) leave(now, out);
+    if (rows_[self].state != member_state::left) return {};
+
+    constexpr int most_rounds = 8;
+    for (int i = 0; i < most_rounds && !has_left(); ++i) gossip(notice_pause(now), out);
+    return {};
+}
+
+template <class M>
+std::string basic_swim<M>::why_not_ready(steady_time  , steady_time now,
+                                         output&  ) const {
+    if (rows_[self].state == member_state::left) return "this node has left or was removed";
+    if (has_joined_) return {};
+    if (!options_.contacts.empty()) return "waits to join through " + options_.contacts.front();
+
+    if (!strangers_.empty() && awake(now) < greet_at_)
+        return "waits to join through " + strangers_.front();
+    return {};
 }
 
 template <class M>
@@ -65417,6 +66549,7 @@ bool basic_swim<M>::learn_of_stranger(const swim_news& n, steady_time t, output&
 
     if (rows_.up().empty()) {
         push_pull_at_ = std::min(push_pull_at_, saturating_add(t, 2 * options_.probe_interval));
+        has_joined_ = true;
         has_just_joined_ = true;
     }
     const row_id id = rows_.add(n, t);
@@ -65611,6 +66744,10 @@ public:
     [[nodiscard]] std::optional<steady_time> next_deadline() const;
     void met(const std::string& peer, steady_time now, output& out);
 
+    std::string continue_stop(const stop_progress& progress, steady_time now, output& out);
+
+    [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
+
 private:
     using nanoseconds = std::chrono::nanoseconds;
     using roster_message = detail::roster_message;
@@ -65632,20 +66769,29 @@ private:
         std::optional<coterie::detail::paxos_round<membership::roster>> own;
     };
 
+    struct departure {
+        steady_time began;
+        std::optional<membership::roster> chosen;
+        detail::name_set adopters;
+    };
+
+    static constexpr std::chrono::milliseconds time_to_withdraw{400};
+
     [[nodiscard]] bool is_stopped() const noexcept { return state_ >= resolver_state::left; }
     [[nodiscard]] bool has_roster() const noexcept { return roster_.epoch != 0; }
     void stop_if_late(steady_time now, output& out);
     void stop(resolver_state reason, steady_time now, output& out);
+    void tell_to_stop(output& out);
     void send(const std::string& to, roster_message m, output& out);
     void dispatch(const std::string& from, const roster_message& m, steady_time now, output& out);
     void finish_call(steady_time now, output& out);
 
     [[nodiscard]] nanoseconds round_length() const noexcept { return self_.stop_after / 8; }
     [[nodiscard]] detail::name_set candidates() const;
+    [[nodiscard]] std::string describe_absent() const;
     void begin_round(steady_time now, output& out);
     void repeat_requests(steady_time now, output& out);
-    void take_presence(const std::string& from, const roster_message& m, steady_time now,
-                       output& out);
+    void take_presence(const std::string& from, const roster_message& m, output& out);
     void end_round(steady_time now, output& out);
 
     [[nodiscard]] nanoseconds time_to_hold_lease() const noexcept;
@@ -65656,7 +66802,7 @@ private:
     void watch_failures(steady_time now);
     [[nodiscard]] membership::roster wanted_roster(steady_time now);
     void propose_if_due(steady_time now, output& out);
-    void propose_to_leave(steady_time now, output& out);
+    void remove_from_swim(const roster_member& m, steady_time now);
     void learn(const membership::roster& chosen, steady_time now, output& out);
     void adopt(const membership::roster& chosen, steady_time now, output& out);
 
@@ -65666,6 +66812,12 @@ private:
     void vote(const std::string& from, const roster_message& m, steady_time now, output& out);
     void count_vote(const std::string& from, const roster_message& m, steady_time now, output& out);
 
+    void take_withdrawal(const roster_member& joiner, steady_time now);
+    [[nodiscard]] membership::roster roster_without_self() const;
+    [[nodiscard]] bool may_leave(const detail::name_set& side, steady_time now);
+    void continue_leave(const std::string& from, const roster_message& m, steady_time now,
+                        output& out);
+
     roster_member self_;
     std::size_t founders_;
     detail::side_rule rule_;
@@ -65674,6 +66826,8 @@ private:
     rng random_{0};
     std::uint64_t proposer_ = 0;
     resolver_state state_ = resolver_state::joining;
+    bool has_told_to_stop_ = false;
+    departure leave_;
     std::vector<roster_message> to_self_;
 
     membership::roster roster_;
@@ -66463,14 +67617,15 @@ inline expected<void, swim_errc> split_brain_resolver::broadcast(std::string_vie
     return result;
 }
 
-inline void split_brain_resolver::leave(steady_time now, output& out) {
-    stop_if_late(now, out);
-    if (!has_roster()) stop(resolver_state::left, now, out);
-    if (state_ < resolver_state::leaving) {
-        state_ = resolver_state::leaving;
-        begin_round(now, out);
-    }
-    finish_call(now, out);
+inline std::string split_brain_resolver::why_not_ready(steady_time since, steady_time now,
+                                                       output&  ) const {
+    if (is_active(now)) return {};
+    if (state_ != resolver_state::joining) return "this node must stop";
+    if (has_roster()) return "waits for a surviving side" + describe_absent();
+    if (now < may_found_at_) return "waits to be admitted";
+    swim::output unused;
+    const std::string lonely = swim_.why_not_ready(since, now, unused);
+    return lonely.empty() ? "waits for " + std::to_string(founders_) + " founders" : lonely;
 }
 
 inline void split_brain_resolver::grant_lease(const lease_request& request, steady_time now,
@@ -66484,15 +67639,21 @@ inline void split_brain_resolver::grant_lease(const lease_request& request, stea
 }
 
 inline void split_brain_resolver::stop_if_late(steady_time now, output& out) {
-    if (now >= stop_at_) stop(resolver_state::cut_off, now, out);
+    const bool is_out = !has_roster() || leave_.chosen.has_value();
+    if (now >= stop_at_) stop(is_out ? resolver_state::left : resolver_state::cut_off, now, out);
 }
 
 inline void split_brain_resolver::stop(resolver_state reason, steady_time now, output& out) {
     if (is_stopped()) return;
     state_ = reason;
-    out.events.push_back(event{.what = resolver_event_kind::must_stop});
+    tell_to_stop(out);
 
     swim_.leave(now, swim_out_);
+}
+
+inline void split_brain_resolver::tell_to_stop(output& out) {
+    if (!std::exchange(has_told_to_stop_, true))
+        out.events.push_back(event{.what = resolver_event_kind::must_stop});
 }
 
 inline void split_brain_resolver::send(const std::string& to, roster_message m, output& out) {
@@ -66512,6 +67673,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
     const bool is_same_epoch = is_same_cluster && m.epoch == roster_.epoch;
     switch (m.kind) {
         case roster_kind::roll_call:
+            if (const auto* const joiner = m.value.find(from)) take_withdrawal(*joiner, now);
             if (m.epoch < roster_.epoch && (is_same_cluster || m.epoch == 0))
                 send(from, {.kind = roster_kind::chosen, .value = roster_}, out);
             send(from,
@@ -66523,7 +67685,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
                   .holds_lease = holds_lease(now)},
                  out);
             break;
-        case roster_kind::present: take_presence(from, m, now, out); break;
+        case roster_kind::present: take_presence(from, m, out); break;
         case roster_kind::prepare:
         case roster_kind::accept:
             if (is_same_epoch) vote(from, m, now, out);
@@ -66534,6 +67696,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
             break;
         case roster_kind::chosen: learn(m.value, now, out); break;
     }
+    if (state_ == resolver_state::leaving) continue_leave(from, m, now, out);
 }
 
 inline void split_brain_resolver::finish_call(steady_time now, output& out) {
@@ -66542,7 +67705,8 @@ inline void split_brain_resolver::finish_call(steady_time now, output& out) {
             dispatch(self_.name, m, now, out);
     }
     if (!swim_out_.events.empty()) {
-        if ((*members().begin()).is_removed()) stop(resolver_state::removed, now, out);
+        if (state_ != resolver_state::leaving && (*members().begin()).is_removed())
+            stop(resolver_state::removed, now, out);
         watch_failures(now);
     }
     for (auto& known : swim_out_.addresses) out.addresses.push_back(std::move(known));
@@ -66552,6 +67716,77 @@ inline void split_brain_resolver::finish_call(steady_time now, output& out) {
     }
     for (auto& e : swim_out_.events) out.events.push_back(event{.gossip = std::move(e.event)});
     swim_out_.clear();
+}
+
+}
+
+// <coterie/membership/impl/resolver_leave.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::membership {
+
+inline void split_brain_resolver::leave(steady_time now, output& out) {
+    stop_if_late(now, out);
+    if (state_ < resolver_state::leaving) {
+        state_ = resolver_state::leaving;
+        leave_.began = now;
+        if (!has_roster()) stop_at_ = members().count_up() > 1 ? now + time_to_withdraw : now;
+        begin_round(now, out);
+        stop_if_late(now, out);
+    }
+    finish_call(now, out);
+}
+
+inline std::string split_brain_resolver::continue_stop(const stop_progress& progress,
+                                                       steady_time now, output& out) {
+    if (progress.stage != stop_stage::departing) return {};
+
+    if (state_ < resolver_state::leaving) {
+        if (!progress.is_leaving) return {};
+        tell_to_stop(out);
+    }
+    leave(now, out);
+    if (!is_stopped()) return "waits to leave the roster" + describe_absent();
+    std::string awaited = swim_.continue_stop(progress, now, swim_out_);
+    finish_call(now, out);
+    return awaited;
+}
+
+inline void split_brain_resolver::take_withdrawal(const roster_member& joiner, steady_time now) {
+    remove_from_swim(joiner, now);
+
+    if (!has_roster() && next_.vote.accepted.round == 0) next_.own.reset();
+}
+
+inline roster split_brain_resolver::roster_without_self() const {
+    membership::roster rest = roster_;
+    std::erase_if(rest.members, [&](const roster_member& m) { return m.name == self_.name; });
+    return rest;
+}
+
+inline bool split_brain_resolver::may_leave(const detail::name_set& side, steady_time now) {
+    return is_quorum(side, now) && rule_.survives(roster_without_self(), side);
+}
+
+inline void split_brain_resolver::continue_leave(const std::string& from, const roster_message& m,
+                                                 steady_time now, output& out) {
+    const bool is_response = m.kind == roster_kind::present;
+    if (!has_roster()) {
+
+        const bool is_changing = (m.epoch == 0 ? m.accepted : m.number).round != 0;
+        if (is_response && is_changing && now - leave_.began < self_.stop_after)
+            stop_at_ = now + time_to_withdraw;
+        return;
+    }
+    const membership::roster& newest = leave_.chosen.has_value() ? *leave_.chosen : roster_;
+    if (is_response && m.epoch < newest.epoch && from != self_.name)
+        send(from, {.kind = roster_kind::chosen, .value = newest}, out);
+    if (!leave_.chosen.has_value()) {
+        const bool is_busy = next_.own.has_value() || now < next_.busy_until;
+        if (!is_busy && may_leave(this_round_.confirming, now)) propose(roster_without_self(), out);
+    } else if (m.cluster == newest.cluster) {
+        if (m.epoch == newest.epoch) leave_.adopters.insert(from);
+        if (m.epoch > newest.epoch || rule_.survives(newest, leave_.adopters))
+            stop(resolver_state::left, now, out);
+    }
 }
 
 }
@@ -66567,7 +67802,18 @@ inline detail::name_set split_brain_resolver::candidates() const {
     for (const member& m : members()) {
         if (is_up(m.state())) names.emplace(m.name());
     }
+
+    if (!has_roster()) {
+        for (const roster_member& m : next_.vote.value.members) names.insert(m.name);
+    }
     return names;
+}
+
+inline std::string split_brain_resolver::describe_absent() const {
+    for (const roster_member& m : roster_.members) {
+        if (!m.is_down && !this_round_.present.contains(m.name)) return ", and for " + m.name;
+    }
+    return {};
 }
 
 inline void split_brain_resolver::begin_round(steady_time now, output& out) {
@@ -66582,16 +67828,23 @@ inline void split_brain_resolver::begin_round(steady_time now, output& out) {
 }
 
 inline void split_brain_resolver::repeat_requests(steady_time now, output& out) {
-    repeat_at_ = saturating_add(now, round_length() / 4 + nanoseconds(1));
+
+    const bool is_leaving = state_ == resolver_state::leaving;
+    const nanoseconds soon = std::chrono::milliseconds(10) +
+                             std::min<nanoseconds>((now - round_began_) / 8, time_to_withdraw / 8);
+    repeat_at_ = saturating_add(now, is_leaving ? soon : round_length() / 4 + nanoseconds(1));
+    roster_message call{.kind = roster_kind::roll_call, .round = round_};
+    if (is_leaving && !has_roster()) call.value.members = {self_};
     for (const std::string& name : candidates()) {
-        if (this_round_.confirming.contains(name) || this_round_.joiners.contains(name)) continue;
-        send(name, {.kind = roster_kind::roll_call, .round = round_}, out);
+        const bool has_responded =
+            this_round_.confirming.contains(name) || this_round_.joiners.contains(name);
+        if (is_leaving || !has_responded) send(name, call, out);
     }
     ask_for_votes(out);
 }
 
 inline void split_brain_resolver::take_presence(const std::string& from, const roster_message& m,
-                                                steady_time now, output& out) {
+                                                output& out) {
     if (m.round != round_ || m.value.members.size() != 1) return;
     const roster_member& sender = m.value.members.front();
     if (sender.name != from) return;
@@ -66610,7 +67863,6 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
         return;
     }
     this_round_.confirming.insert(from);
-    if (state_ == resolver_state::leaving) propose_to_leave(now, out);
     const steady_time renewed = saturating_add(round_began_, self_.stop_after);
     const bool is_confirmed_already = stop_at_ == renewed && state_ != resolver_state::joining;
     if (is_confirmed_already) return;
@@ -66629,7 +67881,8 @@ inline void split_brain_resolver::end_round(steady_time now, output& out) {
     } else if (waiting_.next_deadline().has_value()) {
         may_remove_ = false;
     }
-    ask_for_lease(now, out);
+
+    if (state_ != resolver_state::leaving) ask_for_lease(now, out);
     const bool is_idle = now >= next_.busy_until;
     if (is_idle) next_.own.reset();
     begin_round(now, out);
@@ -66712,6 +67965,11 @@ inline void split_brain_resolver::vote(const std::string& from, const roster_mes
     } else {
         next_.vote.accept(m.number, m.value);
         send(from, {.kind = roster_kind::accepted, .number = m.number}, out);
+        if (next_.own.has_value() || !has_roster() || m.value.find(from) != nullptr) return;
+
+        next_.own.emplace(m.number, m.value).begin_phase_2();
+        next_.own->take_acceptance(from, m.number);
+        send(self_.name, m, out);
     }
 }
 
@@ -66784,6 +68042,12 @@ inline roster split_brain_resolver::wanted_roster(steady_time now) {
 
 inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
 
+    std::erase_if(last_round_.joiners, [this](const auto& joiner) {
+        if (next_.vote.value.find(joiner.second) != nullptr) return false;
+        const std::optional<member> known = find_process(joiner.second);
+        return !known.has_value() || known->state() == member_state::left;
+    });
+
     detail::name_set side = last_round_.present;
     if (!has_roster()) {
         for (const auto& joiner : last_round_.joiners) side.insert(joiner.first);
@@ -66794,12 +68058,10 @@ inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
     if (wanted != roster_ || last_round_.has_unfinished_change) propose(std::move(wanted), out);
 }
 
-inline void split_brain_resolver::propose_to_leave(steady_time now, output& out) {
-    const bool is_busy = next_.own.has_value() || now < next_.busy_until;
-    if (is_busy || !is_quorum(this_round_.confirming, now)) return;
-    membership::roster wanted = roster_;
-    std::erase_if(wanted.members, [&](const roster_member& m) { return m.name == self_.name; });
-    if (rule_.survives(wanted, this_round_.confirming)) propose(std::move(wanted), out);
+inline void split_brain_resolver::remove_from_swim(const roster_member& m, steady_time now) {
+    if (!find_process(m).has_value()) return;
+    const bool is_known = swim_.remove(m.name, now, swim_out_).has_value();
+    COTERIE_ASSERT(is_known);
 }
 
 inline void split_brain_resolver::learn(const membership::roster& chosen, steady_time now,
@@ -66809,6 +68071,8 @@ inline void split_brain_resolver::learn(const membership::roster& chosen, steady
     const roster_member* const own = chosen.find(self_);
     if (own != nullptr && !own->is_down) {
         adopt(chosen, now, out);
+    } else if (state_ == resolver_state::leaving && has_roster()) {
+        if (!leave_.chosen.has_value()) leave_.chosen = chosen;
     } else if (own != nullptr || has_roster()) {
         const bool has_asked = state_ == resolver_state::leaving;
         stop(has_asked ? resolver_state::left : resolver_state::removed, now, out);
@@ -66823,17 +68087,14 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
                                         output& out) {
     if (!has_roster()) stop_at_ = saturating_add(now, self_.stop_after);
     const membership::roster before = std::exchange(roster_, chosen);
-    const auto remove_from_swim = [&](const roster_member& m) {
-        if (!find_process(m).has_value()) return;
-        const bool is_known = swim_.remove(m.name, now, swim_out_).has_value();
-        COTERIE_ASSERT(is_known);
-    };
     event removed{.what = resolver_event_kind::removed};
     for (const roster_member& m : before.members) {
         if (roster_.find(m) != nullptr) continue;
         removed.members.push_back(m.name);
         stopped_by_.erase(m.name);
-        remove_from_swim(m);
+        remove_from_swim(m, now);
+
+        if (!m.is_down) send(m.name, {.kind = roster_kind::chosen, .value = roster_}, out);
     }
     event admitted{.what = resolver_event_kind::admitted};
     for (const roster_member& m : roster_.members) {
@@ -66841,7 +68102,7 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
         if (!m.is_down) continue;
 
         stopped_by_.try_emplace(m.name, saturating_add(now, m.stop_after + m.stop_after / 4));
-        remove_from_swim(m);
+        remove_from_swim(m, now);
     }
     if (!removed.members.empty()) out.events.push_back(std::move(removed));
     if (!admitted.members.empty()) out.events.push_back(std::move(admitted));
@@ -70066,6 +71327,15 @@ private:
         if (!due_.has_value() || at < *due_) due_ = at;
     }
 
+    [[nodiscard]] bool has_requests_in_flight() const {
+        return std::ranges::any_of(requests_, [](const request& q) {
+            return q.id != 0 && (q.at != phase::settled || !q.is_read);
+        });
+    }
+    [[nodiscard]] bool is_reachable(std::string_view node) const {
+        const auto known = numbers_.find(node);
+        return known != numbers_.end() && peers_[known->second].is_reachable;
+    }
     [[nodiscard]] request* find(std::uint64_t id);
     [[nodiscard]] std::optional<unsigned> slot_of(const request& q, const address& node) const;
     [[nodiscard]] const peer& at(const request& q, unsigned slot) const {
@@ -70505,6 +71775,8 @@ struct leader_follower_status {
     std::uint64_t snapshot_received = 0;
     std::uint64_t snapshot_size = 0;
 
+    std::string awaited{};
+
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(is_leader ? "leader" : "follower"));
         append_field(out, "epoch", epoch);
@@ -70522,6 +71794,7 @@ struct leader_follower_status {
                         (f.is_other_cluster ? ":other_cluster" : "") +
                         (f.needs_state ? ":needs_state" : "");
             append_field(out, "lag", lags);
+            if (!awaited.empty()) append_field(out, "awaited", awaited);
             std::string sent;
             for (const shipping_status& f : followers)
                 if (f.snapshot_received != 0)
@@ -71061,6 +72334,7 @@ public:
     }
 
     [[nodiscard]] log_position position() const noexcept {
+        if (is_founding_) return {};
         return {log_.epoch_at(log_.last()), log_.last()};
     }
 
@@ -71088,6 +72362,16 @@ public:
 
         if (follower* const f = find(peer)) f->backoff = {};
     }
+
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+
+    [[nodiscard]] std::string why_still_needed(steady_time now) const {
+        const bool follows =
+            !leader_.empty() && now < saturating_add(leader_heard_at_, options_.answer_timeout);
+        return is_leader_ || follows ? "this node is still a member; remove it first" : "";
+    }
+
+    std::string why_not_ready(steady_time since, steady_time now, output& out) const;
 
     std::optional<std::vector<std::string>> take_changed_members() {
         if (!std::exchange(has_changed_members_, false)) return std::nullopt;
@@ -71196,6 +72480,9 @@ private:
     bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
     void take_reverted(follower& f, output& out);
     void resolve_doubts();
+    void found_cluster(steady_time now, output& out);
+    [[nodiscard]] std::string awaited_follower() const;
+    [[nodiscard]] bool has_only_copy(bool with_earlier_epochs) const noexcept;
 
     void send_entries(follower& f, steady_time now, output& out);
     void send_heartbeat(follower& f, output& out);
@@ -71259,9 +72546,13 @@ private:
 
     steady_time untagged_from_{};
     std::optional<steady_time> warned_at_{};
+    std::optional<steady_time> stop_began_{};
 
     std::uint64_t commit_ = 0;
     std::uint64_t leader_commit_ = 0;
+    steady_time leader_heard_at_ = steady_time::min();
+    bool may_have_only_copy_ = false;
+    bool stops_as_leader_ = false;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;
     bool is_unreadable_ = false;
@@ -71269,6 +72560,7 @@ private:
     detail::integrity integrity_;
     arriving_state arriving_;
 
+    bool is_founding_ = false;
     std::uint64_t begin_ = 0;
     std::uint64_t durable_ = 0;
     std::vector<write> writes_;
@@ -71579,6 +72871,7 @@ public:
     constexpr void insert(const token_filter& other) noexcept {
         for (std::size_t i = 0; i < size; ++i) words_[i] |= other.words_[i];
     }
+    [[nodiscard]] constexpr bool empty() const noexcept { return words_ == decltype(words_){}; }
     constexpr void clear() noexcept { words_.fill(0); }
 
 private:
@@ -71680,6 +72973,20 @@ public:
     void request_all() {
         for (held_range& r : ranges_)
             for (range_peer& p : r.peers) p.request = request::waiting;
+    }
+
+    std::string request_quorum(const auto& responds) {
+        std::string name;
+        for (held_range& r : ranges_) {
+            const auto others = std::ranges::count_if(r.peers, &range_peer::was_complete);
+            if (r.is_complete && 2 * static_cast<std::size_t>(others) >= r.peers.size()) continue;
+            for (range_peer& p : r.peers) {
+                if (p.was_complete && p.compared.has_value()) continue;
+                if (name.empty() || !responds(p.name)) name = p.name;
+                if (responds(p.name) && p.request == request::none) p.request = request::waiting;
+            }
+        }
+        return name;
     }
 
     void postpone(const std::string& node) {
@@ -73692,6 +74999,15 @@ private:
             1'000'000'000 * std::min(bytes, std::uint64_t{1} << 32) / rate));
     }
 
+    std::string sync_for_stop(bool is_last_stage, output& out);
+    std::string hand_off_all(const auto& is_reachable, steady_time now);
+    [[nodiscard]] bool has_keys_of_others() const;
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
+    void probe_replicas(steady_time since, steady_time now, output& out);
+    [[nodiscard]] std::uint64_t disk_errors() const noexcept {
+        return counts_.no_space + counts_.store_failures;
+    }
+
     void begin_life(steady_time now);
     void count(store_errc failure) noexcept;
     template <class What>
@@ -73811,6 +75127,7 @@ private:
     bool is_serving_paused_ = false;
     detail::view_marks marks_;
     std::uint64_t marked_ = 0;
+    bool is_mark_unwritten_ = false;
     bool is_mark_judged_ = false;
     steady_time rejoin_at_;
     std::uint64_t told_ready_ = 0;
@@ -73825,6 +75142,15 @@ private:
         0;
     static constexpr std::size_t most_scans = 64;
     std::vector<scan_slot> scans_;
+
+    static constexpr std::chrono::milliseconds poll_interval{100};
+    bool is_closed_ = false;
+    steady_time next_redirect_ = steady_time::min();
+    steady_time probed_at_ = steady_time::min();
+    std::map<std::string, steady_time> responded_at_;
+    std::uint64_t errors_before_probe_ = 0;
+    std::uint64_t errors_overcome_ = 0;
+    bool was_ready_ = false;
 
     std::set<std::uint64_t> oversize_;
     detail::part_sender sent_parts_;
@@ -74093,11 +75419,22 @@ struct coterie::codec<coterie::crdt::detail::log_entry> {
 // <coterie/crdt/detail/replicator/mesh_message.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
+enum class notice : std::uint8_t {
+    asks_if_complete = 1,
+    is_complete,
+    departs,
+};
+
 struct progress_report {
     std::uint64_t session = 0;
     std::uint64_t nodes = 0;
 
     std::map<std::uint64_t, std::uint64_t> confirmed;
+
+    [[nodiscard]] bool tells(notice what) const {
+        const auto own = confirmed.find(session);
+        return own != confirmed.end() && own->second == static_cast<std::uint64_t>(what);
+    }
 
     friend bool operator==(const progress_report&, const progress_report&) = default;
 };
@@ -74190,6 +75527,7 @@ public:
 
     std::uint64_t publish(shared delta, steady_time now) {
         enqueue(std::move(delta), {}, now);
+        ++version_;
         return exchange_.next_;
     }
 
@@ -74197,11 +75535,32 @@ public:
 
     void add_peer(const std::string& name) {
         exchange_.add_peer(name);
-        links_.try_emplace(name, link{.next_held = end_of_held()});
+        links_.try_emplace(name, link{.next_held = end_of_held(), .is_vouched_for = is_complete_});
+        absent_.erase(name);
     }
     void remove_peer(const std::string& name) {
         exchange_.remove_peer(name);
         links_.erase(name);
+        absent_.erase(name);
+        std::erase_if(leavers_, [&name](const peer& p) { return p.at == name; });
+    }
+
+    void lose_peer(const std::string& name) {
+        if (name == name_) return;
+        note_versions();
+        const auto former = links_.extract(name);
+        if (absent_.size() < most_former_peers)
+            absent_.try_emplace(name, former.empty() ? 0 : former.mapped().version);
+        exchange_.remove_peer(name);
+    }
+
+    void retire_peer(const std::string& name) {
+        const peer* const known = exchange_.find(name);
+        peer leaver = known != nullptr ? *known : peer{.at = name, .state_from = 1};
+        leaver.outgoing.reset();
+        remove_peer(name);
+        leavers_.push_back(std::move(leaver));
+        if (leavers_.size() > most_former_peers) leavers_.pop_front();
     }
     [[nodiscard]] bool has_peer(const std::string& name) const { return links_.contains(name); }
     [[nodiscard]] std::vector<std::string> peers() const {
@@ -74232,6 +75591,18 @@ public:
         return numbers;
     }
 
+    [[nodiscard]] bool was_confirmed(std::uint64_t number) const noexcept {
+        return most_confirmed_ > 0 && most_confirmed_ >= number;
+    }
+
+    std::uint64_t depart(steady_time now, output& out);
+
+    [[nodiscard]] std::string find_lagging() const;
+
+    std::string find_awaited();
+
+    void ask_if_complete(steady_time now, output& out);
+
     expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
                                               steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -74247,10 +75618,15 @@ private:
     using exchange = anti_entropy<shared, std::string>;
     using peer = typename exchange::peer;
 
+    static constexpr std::size_t most_former_peers = 64;
+
     struct link {
         std::uint64_t next_held = 0;
         std::optional<progress_report> report = std::nullopt;
         bool has_sent_state = false;
+        bool is_vouched_for = false;
+        bool vouches = false;
+        std::uint64_t version = 0;
     };
     struct held_delta {
         shared delta;
@@ -74290,6 +75666,15 @@ private:
     static void send_report(const std::string& to, const progress_report& report, output& out) {
         out.messages.push_back({.to = to, .message = {.report = report}, .via = channel::stream});
     }
+    void send_notice(const std::string& to, notice what, output& out) const {
+        progress_report report = progress();
+        report.confirmed[report.session] = static_cast<std::uint64_t>(what);
+        send_report(to, report, out);
+    }
+    void note_versions();
+    expected<void, anti_entropy_errc> take_exchange(peer& sender,
+                                                    const typename exchange::message& m,
+                                                    steady_time now, output& out);
     void pass_messages(output& out);
 
     std::string name_;
@@ -74302,31 +75687,70 @@ private:
     progress_report reported_;
     steady_time review_at_ = steady_time::max();
     std::uint64_t relayed_ = 0;
+
+    std::uint64_t version_ = 1;
+    std::uint64_t most_confirmed_ = 0;
+
+    std::map<std::string, std::uint64_t> absent_;
+    std::deque<peer> leavers_;
+    steady_time ask_at_ = steady_time::min();
+    bool is_complete_ = false;
+    bool is_departing_ = false;
 };
 
 template <delta_lattice State>
 expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
                                                              const message& m, steady_time now,
                                                              output& out) {
-    const peer* const sender = exchange_.find(from);
-    if (sender == nullptr) return exchange_.refuse(anti_entropy_errc::unknown_peer);
-    if (m.report.has_value()) take_report(links_[from], *m.report);
+    const bool is_delta = m.exchange.has_value() &&
+                          (m.exchange->delta.has_value() ||
+                           (m.exchange->part.has_value() && !m.exchange->part->is_acknowledgement));
+
+    if (is_delta && is_departing_) return {};
+    peer* const sender = exchange_.find(from);
+    if (sender == nullptr) {
+        const auto leaver = std::ranges::find(leavers_, from, &peer::at);
+        if (!is_delta || leaver == leavers_.end())
+            return exchange_.refuse(anti_entropy_errc::unknown_peer);
+        return take_exchange(*leaver, *m.exchange, now, out);
+    }
+    link& known = links_[from];
+    if (m.report.has_value()) {
+        take_report(known, *m.report);
+        if (find_awaited().empty() && known.is_vouched_for &&
+            m.report->tells(notice::asks_if_complete))
+            send_notice(from, notice::is_complete, out);
+    }
     if (m.is_request()) send_report(from, progress(), out);
     if (!m.exchange.has_value()) return {};
 
     const bool lacked_state = sender->lacks_state();
-    const auto taken = exchange_.receive(from, *m.exchange, now, exchanged_);
+    const std::optional<std::uint64_t> session = sender->session;
+    const auto taken = take_exchange(*sender, *m.exchange, now, out);
+    most_confirmed_ = std::max(most_confirmed_, confirmed_by(*sender));
+    if (session.has_value() && session != sender->session) {
+        known.version = 0;
+        known.is_vouched_for = is_complete_;
+    }
+
+    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
+    return taken;
+}
+
+template <delta_lattice State>
+expected<void, anti_entropy_errc> delta_mesh<State>::take_exchange(
+    peer& sender, const typename exchange::message& m, steady_time now, output& out) {
+    const auto taken = exchange_.receive_from(&sender, m, now, exchanged_);
     for (auto& change : exchanged_.events) {
+        ++version_;
         held_.push_back({.delta = change.event.delta,
-                         .sender = from,
-                         .session = m.exchange->session,
-                         .up_to = sender->received,
+                         .sender = sender.at,
+                         .session = m.session,
+                         .up_to = sender.received,
                          .relay_at = saturating_add(now, relay_delay_)});
         out.events.push_back(std::move(change.event.delta));
     }
     pass_messages(out);
-
-    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
     review_at_ = std::min(review_at_, exchange_.after_interval(now));
     return taken;
 }
@@ -74334,7 +75758,10 @@ expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& 
 template <delta_lattice State>
 void delta_mesh<State>::take_report(link& from, const progress_report& report) const {
     const auto own = report.confirmed.find(exchange_.session_);
-    if (own != report.confirmed.end() && own->second > 0) from.has_sent_state = true;
+    const bool is_state_here = own != report.confirmed.end() && own->second > 0;
+    if (is_state_here) from.has_sent_state = true;
+    if (is_state_here && report.tells(notice::is_complete)) from.vouches = true;
+    if (report.tells(notice::departs)) from.version = version_;
     from.report = report;
 }
 
@@ -74438,6 +75865,55 @@ void delta_mesh<State>::pass_messages(output& out) {
         out.messages.push_back(
             {.to = std::move(m.to), .message = {.exchange = std::move(m.message)}, .via = m.via});
     exchanged_.clear();
+}
+
+template <delta_lattice State>
+std::uint64_t delta_mesh<State>::depart(steady_time now, output& out) {
+    is_departing_ = true;
+    relay_all(now);
+    note_versions();
+    for (const peer& p : exchange_.peers_) send_notice(p.at, notice::departs, out);
+
+    enqueue({}, {}, now);
+    return exchange_.next_;
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::note_versions() {
+    for (const peer& p : exchange_.peers_) {
+        link& known = links_[p.at];
+        if (!p.is_behind(exchange_.next_) && known.next_held == end_of_held())
+            known.version = version_;
+    }
+}
+
+template <delta_lattice State>
+std::string delta_mesh<State>::find_lagging() const {
+    for (const auto& [name, version] : absent_)
+        if (version < version_) return name;
+    for (const auto& [name, known] : links_)
+        if (known.version < version_) return name;
+    return {};
+}
+
+template <delta_lattice State>
+std::string delta_mesh<State>::find_awaited() {
+    if (is_complete_) return {};
+    bool is_vouched = false;
+    for (const auto& [name, known] : links_) {
+        if (!known.has_sent_state) return name;
+        is_vouched = is_vouched || known.vouches;
+    }
+    if (!is_vouched && !absent_.empty()) return absent_.begin()->first;
+    is_complete_ = !links_.empty();
+    return {};
+}
+
+template <delta_lattice State>
+void delta_mesh<State>::ask_if_complete(steady_time now, output& out) {
+    if (absent_.empty() || now < ask_at_) return;
+    ask_at_ = exchange_.after_interval(now);
+    for (const peer& p : exchange_.peers_) send_notice(p.at, notice::asks_if_complete, out);
 }
 
 }
@@ -74915,6 +76391,16 @@ public:
         are_peers_changed_ = true;
     }
 
+    void lose_peer(const std::string& name) {
+        mesh_.lose_peer(name);
+        are_peers_changed_ = true;
+    }
+
+    void retire_peer(const std::string& name) {
+        mesh_.retire_peer(name);
+        are_peers_changed_ = true;
+    }
+
     void run_on(const host_traits& host);
 
     expected<void, std::string> restore(persist_token token, const snapshot& stored);
@@ -74932,6 +76418,10 @@ public:
         if (!std::exchange(are_peers_changed_, false)) return std::nullopt;
         return peers();
     }
+
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
+
+    std::string why_not_ready(steady_time since, steady_time now, output& out);
 
     [[nodiscard]] bool may_stop_host() const;
 
@@ -74999,6 +76489,7 @@ private:
     std::uint64_t last_update_ = 0;
     std::uint64_t last_position_ = 0;
     std::uint64_t sent_position_ = 0;
+    std::uint64_t final_position_ = 0;
     int changes_on_stack_ = 0;
     bool is_intact_ = true;
 
@@ -75294,6 +76785,9 @@ using ring_call =
 
 class change_call : public ring_call {
 public:
+
+    static constexpr bool ends_at_stop = true;
+
     explicit change_call(placement::hash_ring next) : next_(std::move(next)) {}
 
     std::optional<result> poll(auto& manager, steady_time now, auto&  ) {
@@ -75459,6 +76953,8 @@ public:
 
     void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
 
+    [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
+
     expected<void, error> restore(persist_token token, const snapshot& stored);
     expected<void, error> replay(persist_token token, const record& stored) {
         return restore(token, stored);
@@ -75552,10 +77048,10 @@ expected<const membership::member_list*, host_error> watch_members(host& node,
     constexpr std::string_view name = "members";
     const auto on_gossip = [on_verdict](const membership::swim_event& e) {
         using kind = membership::swim_event_kind;
-        const bool is_back = e.what == kind::joined || e.what == kind::restarted;
-        const bool is_gone =
-            e.what == kind::failed || e.what == kind::left || e.what == kind::removed;
-        if (is_back || is_gone) on_verdict(e.member, is_back);
+        using state = membership::member_state;
+        if (e.what == kind::joined || e.what == kind::restarted) on_verdict(e.member, state::alive);
+        if (e.what == kind::failed) on_verdict(e.member, state::dead);
+        if (e.what == kind::left || e.what == kind::removed) on_verdict(e.member, state::left);
     };
     if (node.runs<membership::split_brain_resolver>(name)) {
         auto& resolver = *node.find<membership::split_brain_resolver>(name);
@@ -77349,6 +78845,116 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
     return first;
 }
 
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::sync_for_stop(bool is_last_stage, output& out) {
+
+    is_closed_ = is_last_stage;
+    if (!is_closed_) return {};
+    is_copying_paused_ = true;
+    if (!unsynced_keys_.empty()) begin_sync(out);
+    return is_syncing_ || !syncing_keys_.empty() ? "the store has not synced all writes" : "";
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_reachable,
+                                                              steady_time now) {
+    const placement::hash_ring& ring = view_.now();
+    if (next_redirect_ == steady_time::min()) {
+        for (const placement::node& n : ring.nodes()) reach(n.name, now);
+        if (has_keys_of_others()) verify_now(now);
+    }
+
+    const auto redirect = [&](const std::string& node, const auto& key) {
+        if (is_reachable(node) || is_ours(key.first)) return false;
+        bool is_redirected = false;
+        for (const placement::node_index n : ring.replicas(key.first)) {
+            const std::string& name = ring.nodes()[n].name;
+            if (is_reachable(name))
+                is_redirected |= hints_.add(name, key, {}, options_.max_hint_bytes, now);
+        }
+        return is_redirected;
+    };
+    if (now >= next_redirect_) {
+        next_redirect_ = now + poll_interval;
+        if (compares()) hints_.remove_if(redirect);
+    }
+
+    return has_keys_of_others() ? "keys for other nodes are not handed off" : "";
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::has_keys_of_others() const {
+    if (!compares() || !is_indexed_) return counts_.passes == 0 || hints_.nodes() > 0;
+    bool is_found = false;
+    const auto check_first_from = [&](std::uint64_t token) {
+        items_.items().for_each({.token = token, .hash = 0},
+                                {.token = last_token, .hash = last_token},
+                                [&](const auto& at, const auto&  ) {
+                                    is_found = is_found || !is_replica(identity_.name, at.token);
+                                    return false;
+                                });
+    };
+    check_first_from(0);
+    for (const held_range& r : ranges_.all()) check_first_from(r.last + 1);
+    return is_found;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
+                                                               output& out) {
+    if (may_have_old_view()) return "waits for the current view of the ring";
+    if (compares() && !is_mark_judged_) return "has not read its store yet";
+    if (probed_at_ < since || now >= probed_at_ + poll_interval) probe_replicas(since, now, out);
+    if (errors_overcome_ < disk_errors()) return "the store is full or has failed";
+
+    const auto responds = [&](const std::string& name) {
+        return responded_at_.contains(name) && responded_at_.at(name) >= since;
+    };
+    if (ranges_.size() > 0 && !responds(identity_.name)) return "waits for its store";
+    const placement::hash_ring& ring = view_.now();
+    std::uint64_t token = 0;
+    do {
+        const auto replicas = ring.replicas(token);
+        std::size_t silent = 0;
+        for (const placement::node_index n : replicas)
+            if (!responds(ring.nodes()[n].name) && 2 * ++silent >= replicas.size())
+                return "waits for a quorum: no response from " + ring.nodes()[n].name;
+        token = ring.same_until(token) + 1;
+    } while (token != 0);
+
+    if (std::ranges::any_of(unsynced_, [](const held_answer& a) { return a.to.empty(); }))
+        return "the store has not synced its ranges";
+
+    const bool is_serving = was_ready_ && std::ranges::all_of(ranges_.all(), [](const auto& r) {
+                                return r.is_complete || r.is_new;
+                            });
+    if (!compares() || is_serving) return {};
+    if (blocked_.has_missing()) return "waits for keys that are blocked";
+    const std::string awaited = ranges_.request_quorum(responds);
+    was_ready_ = awaited.empty() && ranges_.size() > 0;
+    if (awaited.empty()) return {};
+    if (ranges_.waiting() > 0) next_comparison_ = now;
+    return "waits to compare its ranges with " + awaited;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::probe_replicas(steady_time since, steady_time now,
+                                                         output& out) {
+    probed_at_ = now;
+    const auto probe = [&](const std::string& name) {
+        if (responded_at_.try_emplace(name, steady_time::min()).first->second < since)
+            answer(name, message::replica_request, fetch_request{{0}}, out);
+    };
+    probe(identity_.name);
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != identity_.name) probe(n.name);
+
+    if (errors_overcome_ == disk_errors() || is_syncing_) return;
+    errors_before_probe_ = disk_errors();
+    ask({.action = store_action::set_mark, .token = marked_}, {.what = purpose::other}, out);
+    begin_sync(out);
+}
+
 }
 
 // <coterie/replication/impl/leaderless/replica_requests.hpp>
@@ -77408,7 +79014,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
     if (may_have_old_view()) return refusal::wrong_ring;
-    if (waiting_.size() >= options_.max_waiting) return refusal::overloaded;
+    if (is_closed_ || waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr
                                 ? write->answers.durable
@@ -77464,6 +79070,8 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
         return;
     }
     if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
+        if (m.request == message::replica_request && responded_at_.contains(from))
+            responded_at_[from] = m.ring <= view_.number() ? now : steady_time::min();
         on_fetched(m, *f, from, now, out);
         return;
     }
@@ -77806,6 +79414,8 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
             break;
         case purpose::write:
             if (result.is_refused) return refuse(t.from, t.request, refusal::clock_ahead, out);
+
+            if (is_closed_) return refuse(t.from, t.request, refusal::store_failed, out);
             if (!t.hinted_for.empty() && t.hinted_for != identity_.name &&
                 !hints_.add(t.hinted_for, t.key, {.bytes = t.bytes}, options_.max_hint_bytes, now))
                 return refuse(t.from, t.request, refusal::overloaded, out);
@@ -77846,7 +79456,7 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what <= purpose::update || t.what == purpose::fetch) refuse(t.from, t.request, why, out);
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
-    if (t.what == purpose::other) marked_ = 0;
+    if (t.what == purpose::other) is_mark_unwritten_ = true;
     if (t.what == purpose::mark) on_mark(detail::incomplete_mark);
     if (t.what == purpose::copy) on_copied(t, failure, now, out);
     if (t.what == purpose::scan) on_scanned(t, result, out);
@@ -77880,7 +79490,8 @@ void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> resu
     for (auto a = unsynced_.begin(); a != end; ++a) {
         if (a->to.empty()) {
             if (!result.has_value()) {
-                told_ready_ = marked_ = 0;
+                told_ready_ = 0;
+                is_mark_unwritten_ = true;
             } else if (a->ready_for == view_.number()) {
                 counts_.ready_for = a->ready_for;
                 out.events.push_back({.event = ready_for_change{a->ready_for}});
@@ -77892,6 +79503,7 @@ void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> resu
     }
     unsynced_.erase(unsynced_.begin(), end);
     if (result.has_value()) syncing_keys_.clear();
+    errors_overcome_ = errors_before_probe_;
     is_syncing_ = false;
     if (!unsynced_.empty())
         begin_sync(out);
@@ -77973,6 +79585,7 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
 
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
+    responded_at_.clear();
     adopt_view();
     release_tokens();
     blocked_.retry_all();
@@ -78023,7 +79636,8 @@ void basic_replica<Key, Value, Mistakes>::update_mark(bool is_complete, output& 
 
     if (marked_ == 0 && !is_complete && view_.number() <= 1) return;
     const std::uint64_t mark = marks_.make(is_complete);
-    if (std::exchange(marked_, mark) == mark) return;
+    if (std::exchange(marked_, mark) == mark && !is_mark_unwritten_) return;
+    is_mark_unwritten_ = false;
     ask({.action = store_action::set_mark, .token = mark}, {.what = purpose::other}, out);
     unsynced_.push_back({.to = {}, .what = {}});
     begin_sync(out);
@@ -78175,6 +79789,23 @@ public:
     void run_on(const host_traits& host) {
         requests_.run_on(host);
         copies_.run_on(host);
+    }
+
+    std::string continue_stop(const stop_progress& stop, steady_time now, output& out) {
+        std::string awaited = copies_.sync_for_stop(stop.stage == stop_stage::departing, out);
+        if (stop.stage == stop_stage::finishing)
+            return requests_.has_requests_in_flight() ? "requests are in flight" : "";
+        if (!stop.is_leaving || !awaited.empty()) return awaited;
+        const auto is_reachable = [this](const auto& node) { return requests_.is_reachable(node); };
+        return integrity_.guard([&] { return copies_.hand_off_all(is_reachable, now); });
+    }
+
+    [[nodiscard]] std::string why_still_needed(steady_time  ) const {
+        return copies_.ranges_.size() > 0 ? "this node is still in the ring; remove it first" : "";
+    }
+
+    std::string why_not_ready(steady_time since, steady_time now, output& out) {
+        return integrity_.guard([&] { return copies_.why_not_ready(since, now, out); });
     }
 
     void start(steady_time now, output& out) {
@@ -78399,6 +80030,15 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
     if (!is_confirmed_ && !has_heard_ && others == 0) return;
     is_recovering_ = false;
     store(out);
+}
+
+inline std::string ring_manager::why_not_ready(steady_time  , steady_time  ,
+                                               output&  ) const {
+    if (!is_recovering_) return is_confirmed_ ? "" : "the view is not durable yet";
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != name_ && !recovered_from_.contains(n.name))
+            return "waits for the view and the vote of " + n.name;
+    return "no other node has confirmed the first ring: a new cluster needs is_new_cluster";
 }
 
 }
@@ -78722,8 +80362,9 @@ template <class Key, replicated_value Value>
 expected<void, host_error> clustered_map<Key, Value>::follow_members(
     membership::swim_options options) {
     for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-    const auto on_verdict = [map = map_](const std::string& name, bool is_up) {
-        map->call([&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up, now); });
+    const auto on_verdict = [map = map_](const std::string& name, membership::member_state state) {
+        map->call(
+            [&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up(state), now); });
     };
     const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
     if (!members.has_value()) return unexpected(members.error());
@@ -78939,6 +80580,7 @@ void replicator<State>::tick(steady_time now, output& out) {
 template <crdt::delta_lattice State>
 bool replicator<State>::may_stop_host() const {
     if (batch_.has_value() || sent_position_ < last_position_) return false;
+    if (final_position_ > 0 && mesh_.was_confirmed(last_position_)) return true;
     const std::vector<std::uint64_t> confirmed = mesh_.confirmed();
     return log_.has_value() || confirmed.empty() || confirmed.front() >= last_position_;
 }
@@ -78984,6 +80626,36 @@ replicator_status replicator<State>::status() const noexcept {
             .relayed = mesh_.relayed(),
             .snapshots = log_.has_value() ? log_->snapshots() : 0,
             .exchange = mesh_.status()};
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::continue_stop(const stop_progress& stop, steady_time now,
+                                             output& out) {
+    catch_up_by(now);
+    if (batch_.has_value()) return "updates are not stored yet";
+    if (stop.stage == stop_stage::finishing) return {};
+    const bool keeps_value = log_.has_value() && !stop.is_leaving;
+    if (keeps_value && (last_update_ == 0 || mesh_.was_confirmed(last_position_))) return {};
+    if (!keeps_value && final_position_ == 0) {
+        final_position_ = mesh_.depart(now, from_mesh_);
+        pass_messages(out);
+    }
+    if (mesh_.was_confirmed(std::max(final_position_, last_position_)) || state() == State())
+        return {};
+
+    const std::string lagging = mesh_.find_lagging();
+    if (!lagging.empty()) return "no peer has taken over, and " + lagging + " may lack updates";
+    if (stop.is_leaving) return "no peer that stays has acknowledged the value";
+    return peers().empty() || mesh_.was_confirmed(last_position_) ? "" : "no peer has all updates";
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::why_not_ready(steady_time  , steady_time now, output& out) {
+    const std::string awaited = mesh_.find_awaited();
+    if (awaited.empty()) return {};
+    mesh_.ask_if_complete(now, from_mesh_);
+    pass_messages(out);
+    return "waits for the state of " + awaited;
 }
 
 }
@@ -79100,18 +80772,23 @@ template <class State>
                                                         membership::swim_options options = {}) {
     const std::vector<std::string> listed = replica.protocol().peers();
     options.contacts.insert(options.contacts.end(), listed.begin(), listed.end());
-    const auto on_verdict = [&replica, listed](const std::string& name, bool is_up) {
-        if (is_up) {
-            replica.add_peer(name);
-        } else if (std::ranges::find(listed, name) == listed.end()) {
-            replica.remove_peer(name);
-        }
+    const auto on_verdict = [&replica, listed](const std::string& name,
+                                               membership::member_state state) {
+        if (is_up(state)) return replica.add_peer(name);
+        if (std::ranges::find(listed, name) != listed.end()) return;
+        replica.call([&](replicator<State>& r, auto  , auto&  ) {
+            if (state == membership::member_state::left) return r.retire_peer(name);
+            r.lose_peer(name);
+        });
     };
-    const auto members = detail::watch_members(node, std::move(options), on_verdict);
+    const auto members = detail::watch_members(node, options, on_verdict);
     if (!members.has_value()) return unexpected(members.error());
 
     for (const membership::member member : **members)
-        on_verdict(std::string(member.name()), is_up(member.state()));
+        on_verdict(std::string(member.name()), member.state());
+
+    for (const std::string& name : options.contacts)
+        if (!(*members)->find(name).has_value()) on_verdict(name, membership::member_state::dead);
     return {};
 }
 
@@ -79275,6 +80952,7 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     epoch_ = epoch;
     leader_ = identity_.name;
     is_leader_ = true;
+    is_founding_ = log_.last() == 0 && options_.mode != shipping_mode::asynchronous;
     state_asked_at_.reset();
     tag_ = coterie::detail::start_number(identity_.name, host_.has_value() ? host_->boot : 0, now);
     sequence_ = doubted_at_ = 0;
@@ -79295,7 +80973,9 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     for (follower& f : followers_) {
         send_members(f, out);
         send_entries(f, now, out);
+        if (is_founding_ && !f.lacks_members) send_heartbeat(f, out);
     }
+    found_cluster(now, out);
     return {};
 }
 
@@ -79336,6 +81016,7 @@ void basic_leader_follower<M>::tell_joined(output& out) const {
 template <class M>
 void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     is_leader_ = false;
+    may_have_only_copy_ = has_only_copy(may_have_only_copy_);
     followers_.clear();
     writes_.clear();
     leaving_ = {};
@@ -79343,16 +81024,20 @@ void basic_leader_follower<M>::step_down(std::uint64_t epoch, output& out) {
     const std::uint64_t first = std::max(commit_, begin_) + 1;
     if (first <= log_.last())
         tell({.what = kind::unknown, .first = first, .index = log_.last()}, out);
+    if (std::exchange(is_founding_, false)) discard_after(0, out);
 }
 
 template <class M>
-auto basic_leader_follower<M>::drop(std::string_view node, steady_time  , output& out)
+auto basic_leader_follower<M>::drop(std::string_view node, steady_time now, output& out)
     -> result<void> {
     if (!is_leader_) return no(error::not_leader);
-    if (options_.mode != shipping_mode::synchronous) return no(error::other_mode);
+    const bool needs_all = options_.mode == shipping_mode::synchronous;
+    if (!needs_all && !is_founding_) return no(error::other_mode);
     follower* const f = find(node);
     if (f == nullptr) return no(error::unknown_node);
-    f->counts = f->is_admitted = false;
+    f->counts = false;
+    f->is_admitted = !needs_all;
+    found_cluster(now, out);
     advance(out);
     return {};
 }
@@ -79509,6 +81194,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
         leader_ = from;
         tag_ = m.tag;
         sequence_ = m.sequence;
+        if (m.kind == shipping_kind::append) leader_heard_at_ = now;
         take_members(m.members, out);
         return m.kind == shipping_kind::append ? take_append(from, m, out)
                                                : take_state(from, m, out);
@@ -79520,8 +81206,6 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.tag != 0 && (m.tag != tag_ || m.sequence <= f->ignored_until)) return {};
     f->heard_at = now;
     if (m.kind != shipping_kind::state_answer) f->is_foreign = false;
-    f->answered = m.tag != 0 ? std::max(f->answered, m.sequence) : sequence_;
-    resolve_doubts();
     confirm_members(*f, m, out);
     if (m.kind == shipping_kind::taken) return take_taken(*f, m, now, out);
     if (m.kind == shipping_kind::refused) return take_refused(*f, m, now, out);
@@ -79553,6 +81237,61 @@ std::optional<steady_time> basic_leader_follower<M>::next_deadline() const noexc
 }
 
 template <class M>
+bool basic_leader_follower<M>::has_only_copy(bool with_earlier_epochs) const noexcept {
+    std::uint64_t shipped = 0;
+    for (const follower& f : followers_) shipped = std::max(shipped, f.matched);
+    const bool is_asynchronous = options_.mode == shipping_mode::asynchronous;
+    if ((with_earlier_epochs || is_asynchronous) && shipped + 1 < begin_) return true;
+    return (is_asynchronous ? log_.last() : commit_) > std::max(shipped, begin_);
+}
+
+template <class M>
+std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, steady_time now,
+                                                    output&  ) {
+    if (!stop_began_.has_value()) stop_began_ = now;
+    if (!followers_.empty()) stops_as_leader_ = true;
+    const auto waits_for = [&](steady_time heard_at) {
+        return stop.stage != stop_stage::departing &&
+               now < saturating_add(heard_at, options_.answer_timeout);
+    };
+    for (const follower& f : followers_) {
+        const bool lags = is_founding_ ? f.answered == 0 : f.matched < log_.last();
+        if (lags && waits_for(f.heard_at)) return f.name + " lacks entries";
+    }
+    const bool is_only_copy = is_leader_ ? has_only_copy(stop.is_leaving) : may_have_only_copy_;
+    if (is_only_copy && (stop.is_leaving || stops_as_leader_))
+        return "no peer is known to have the log up to entry " + std::to_string(log_.last());
+
+    const bool lingers = !is_leader_ && now < *stop_began_ + std::chrono::milliseconds(100);
+    return lingers && waits_for(leader_heard_at_) ? "the leader may have entries in flight" : "";
+}
+
+template <class M>
+std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_time  ,
+                                                    output&  ) const {
+    if (leader_.empty()) return "no leader is known";
+    if (is_founding_) return awaited_follower() + " has not confirmed that the cluster is new";
+    if (!is_leader_ && leader_heard_at_ < since) return "the leader " + leader_ + " is silent";
+    if (is_leader_ && options_.mode != shipping_mode::asynchronous) {
+        std::size_t responding = 0;
+        std::string missing;
+        for (const follower& f : followers_) {
+            const bool responds = f.heard_at >= since && f.matched >= begin_;
+            if (f.counts && responds) ++responding;
+            if (f.counts && !responds) missing += "; waiting for " + f.name;
+        }
+        const bool needs_all = options_.mode == shipping_mode::synchronous;
+        if (needs_all ? !missing.empty() : responding < options_.acknowledging_followers)
+            return "too few followers acknowledge" + missing;
+    }
+
+    if (log_.epoch_at(commit_) != epoch_ || (!is_leader_ && commit_ < leader_commit_))
+        return "waiting for the committed entries of the leader " + leader_;
+    if (is_state_lost_ || arriving_.is_own) return "the state is not loaded";
+    return applied_ < commit_ ? "committed entries are not applied" : "";
+}
+
+template <class M>
 leader_follower_status basic_leader_follower<M>::status() const {
     leader_follower_status s{.is_leader = is_leader_,
                              .epoch = epoch_,
@@ -79570,7 +81309,8 @@ leader_follower_status basic_leader_follower<M>::status() const {
                              .unreadable_snapshots = unreadable_snapshots_,
                              .needs_state = is_state_lost_ || arriving_.is_own,
                              .snapshot_received = arriving_.is_own ? 0 : arriving_.bytes.size(),
-                             .snapshot_size = arriving_.size};
+                             .snapshot_size = arriving_.size,
+                             .awaited = awaited_follower()};
     for (const follower& f : followers_)
         s.followers.push_back({.node = f.name,
                                .counts = f.counts,
@@ -79701,6 +81441,7 @@ template <class M>
 bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     if (m.cluster != identity_.cluster || m.kind == shipping_kind::other_cluster) return true;
     if (m.kind != shipping_kind::append && m.kind != shipping_kind::state) return false;
+    if (is_founding_) return false;
     const auto differs = [this](const epoch_start& start) {
         const std::uint64_t own = log_.tag_of(start.epoch);
         return own != 0 && start.tag != 0 && own != start.tag;
@@ -79711,13 +81452,13 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     if (lacks_committed(m)) return true;
 
     const std::uint64_t first = log_.epoch_at(1);
-    return options_.mode != shipping_mode::asynchronous && commit_ > 0 && m.origin.index == 1 &&
-           first != 0 && first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
+    return options_.mode != shipping_mode::asynchronous && m.origin.index == 1 && first != 0 &&
+           first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
 }
 
 template <class M>
 bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept {
-    if (options_.mode != shipping_mode::synchronous || m.epoch < epoch_) return false;
+    if (options_.mode == shipping_mode::asynchronous || m.epoch < epoch_) return false;
     if (m.tag != 0 && m.tag == refused_tag_) return true;
     for (const epoch_start& start : m.entries.starts()) {
         const std::uint64_t own = log_.epoch_at(start.index);
@@ -79730,6 +81471,7 @@ template <class M>
 void basic_leader_follower<M>::turn_away(const std::string& from, const message& m, steady_time now,
                                          output& out) {
     if (m.tag != 0 && lacks_committed(m)) refused_tag_ = m.tag;
+    if (m.origin.tag != 0 && m.cluster == identity_.cluster) may_have_only_copy_ = true;
 
     if (m.origin.tag != 0)
         send(from, shipping_kind::other_cluster, out).tag = m.tag;
@@ -79740,7 +81482,7 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
     if (m.kind == shipping_kind::other_cluster) {
         if (m.tag != tag_) return;
 
-        if (options_.mode == shipping_mode::synchronous && f->matched < begin_) f->matched = 0;
+        if (f->matched < begin_) f->matched = 0;
         if (f->matched > 0) take_reverted(*f, out);
         f->is_probed = f->is_asked = true;
     }
@@ -79756,11 +81498,35 @@ bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const messa
         untagged_epoch_ = m.epoch;
         untagged_from_ = saturating_add(now, std::chrono::seconds(1));
     }
-    if (now >= untagged_from_) return false;
+
+    const bool may_found = m.entries.last() == 0 && m.index == 0 && m.epoch >= epoch_;
+    if (now >= untagged_from_ && !may_found) return false;
     message& response = send(from, shipping_kind::state_answer, out);
     response.epoch = m.epoch;
     response.tag = response.sequence = 0;
     return true;
+}
+
+template <class M>
+void basic_leader_follower<M>::found_cluster(steady_time now, output& out) {
+    if (!is_founding_ || !awaited_follower().empty()) return;
+    is_founding_ = false;
+
+    const epoch_log waiting = std::exchange(log_, {});
+    for (std::uint64_t before = 0; before < waiting.last(); ++before) {
+        log_.add(waiting, before, before + 1);
+        write_entries(before, out);
+    }
+    epoch_token_ = last_token_;
+    for (follower& f : followers_) send_entries(f, now, out);
+}
+
+template <class M>
+std::string basic_leader_follower<M>::awaited_follower() const {
+    if (!is_founding_ && doubted_at_ == 0) return {};
+    for (const follower& f : followers_)
+        if (f.counts && f.answered <= doubted_at_) return f.name;
+    return {};
 }
 
 template <class M>
@@ -79785,7 +81551,8 @@ void basic_leader_follower<M>::resolve_doubts() {
         if (f.counts) ++counting;
         if (f.counts && f.answered > doubted_at_) ++confirming;
     }
-    if (confirming < std::min(counting, options_.acknowledging_followers)) return;
+    const bool has_doubts = std::ranges::any_of(followers_, &follower::is_doubted);
+    if (has_doubts && confirming < std::min(counting, options_.acknowledging_followers)) return;
     doubted_at_ = 0;
     for (follower& f : followers_)
         if (std::exchange(f.is_doubted, false)) f.is_admitted = true;
@@ -79798,6 +81565,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
+    if (is_founding_) {
+        out.records.push_back({.token = ++last_token_, .record = {.epoch = epoch_, .entries = {}}});
+        return;
+    }
     const bool is_covered = installed_token_ > durable_token_ && out.snapshot.has_value() &&
                             out.snapshot->covers == last_token_;
     const auto takes_more = [&](const record& r) {
@@ -79873,7 +81644,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
         ++refused_appends_;
         return no(e);
     };
-    if (!is_leader_) return refuse_it(error::not_leader);
+    if (!is_leader_ || stop_began_.has_value()) return refuse_it(error::not_leader);
     if (command.size() > options_.max_command_bytes) return refuse_it(error::too_large);
     const std::uint64_t before = log_.last();
     note_length(out);
@@ -79881,7 +81652,7 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
         log_.memory(log_.base(), before) >= options_.max_log_bytes || before == max_log_number)
         return refuse_it(error::busy);
     log_.add(command);
-    write_entries(before, out);
+    if (!is_founding_) write_entries(before, out);
     for (follower& f : followers_) send_entries(f, now, out);
     if (options_.acknowledges_at_once) advance(out);
     note_length(out);
@@ -79912,7 +81683,7 @@ auto basic_leader_follower<M>::open_message(const follower& f, std::size_t more,
 
 template <class M>
 void basic_leader_follower<M>::send_entries(follower& f, steady_time now, output& out) {
-    if (f.lacks_members) return;
+    if (f.lacks_members || is_founding_) return;
     while (f.next <= log_.last() && !f.is_full && !(f.is_probed && f.is_asked)) {
         const std::uint64_t before = f.next - 1;
         if (before < log_.base()) return want_state(f, log_.base(), now, out);
@@ -79953,7 +81724,12 @@ void basic_leader_follower<M>::send_heartbeat(follower& f, output& out) {
 template <class M>
 auto basic_leader_follower<M>::take_taken(follower& f, const message& m, steady_time now,
                                           output& out) -> result<void> {
-    if (m.index > log_.last()) return refuse(error::contradiction);
+    if (m.index > (is_founding_ ? 0 : log_.last())) return refuse(error::contradiction);
+
+    if (is_founding_ || m.index >= begin_)
+        f.answered = m.tag != 0 ? std::max(f.answered, m.sequence) : sequence_;
+    resolve_doubts();
+    found_cluster(now, out);
     if (m.index > f.matched) {
         f.matched = m.index;
         f.matched_at = sequence_;
@@ -79984,6 +81760,9 @@ auto basic_leader_follower<M>::take_refused(follower& f, const message& m, stead
     if (equal < f.matched) {
 
         if (m.tag != 0 && m.sequence <= f.matched_at) return {};
+        take_reverted(f, out);
+    } else if (m.index == 0 && begin_ > 1 && f.counts && !f.is_admitted) {
+
         take_reverted(f, out);
     }
     const bool was_asked = f.is_probed && f.next == equal + 1;
@@ -80068,6 +81847,7 @@ auto basic_leader_follower<M>::take_append(const std::string& from, const messag
     if (log_.set_tag(m.epoch, m.tag)) write_entries(log_.last(), out);
 
     if (position().epoch == m.epoch) equal = log_.last();
+    if (equal == log_.last()) may_have_only_copy_ = false;
     commit(std::min(m.index, equal), out);
     if (!sent.empty()) note_length(out);
     answer(from, equal, out);
