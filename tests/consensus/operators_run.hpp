@@ -266,7 +266,7 @@ private:
         world_.after({}, [this] { submit_to_all(); });
         auto ended = [=, this, &n, &stopping, then = std::move(done)](bool is_clean) mutable {
             const std::string expected =
-                is_leaving ? "ledger: this node is still a voter; remove it first" : "";
+                is_leaving ? "ledger: this node is a member, as far as it knows" : "";
             if (stopping.left_behind() != expected)
                 fail("a stop has left behind: " + stopping.left_behind());
             world_.after(milliseconds(uniform_between(random_, 1, 2'000)), [this, &n] {

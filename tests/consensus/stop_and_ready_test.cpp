@@ -123,18 +123,30 @@ TEST_CASE("the only voter can stop, but not leave") {
     c.start("a");
     c.wait_for_writes();
     CHECK_FALSE(c.result_of<bool>([&](auto done) { c.host_of("a").leave(seconds(1), done); }));
-    CHECK(c.host_of("a").left_behind() == "log: this node is still a voter; remove it first");
+    CHECK(c.host_of("a").left_behind() == "log: this node is a member, as far as it knows");
 }
 
-TEST_CASE("a voter cannot leave before it is removed, also right after a restart") {
+TEST_CASE("a voter cannot leave before it is removed, also after a restart without a leader") {
     operated_cluster c;
     const std::string name = GENERATE(false, true) ? c.leader() : c.follower();
     for (int attempt = 0; attempt < 2; ++attempt) {
         CHECK_FALSE(c.result_of<bool>([&](auto done) { c.host_of(name).leave(seconds(5), done); }));
-        CHECK(c.host_of(name).left_behind() == "log: this node is still a voter; remove it first");
-        c.crash(name);
+        CHECK(c.host_of(name).left_behind() == "log: this node is a member, as far as it knows");
+        for (const std::string& other : c.running()) c.crash(other);
         c.start(name);
     }
+}
+
+TEST_CASE("a voter leaves after its removal") {
+    operated_cluster c;
+    c.stop_writing();
+    const std::string name = GENERATE(false, true) ? c.leader() : c.follower();
+    REQUIRE(c.result_of<bool>([&](auto done) {
+        c.on(c.leader())
+            .change_member(consensus::change_kind::remove, name, seconds(5),
+                           [done](const auto& members) { done(members.has_value()); });
+    }));
+    CHECK(c.result_of<bool>([&](auto done) { c.host_of(name).leave(seconds(5), done); }));
 }
 
 TEST_CASE("a node is ready once it has applied a fresh read index, which causes no event") {

@@ -147,9 +147,15 @@ TEST_CASE("a member of leader_follower cannot leave before it is removed") {
     shipping_hosts c(shipping_mode::semi_synchronous);
     c.lead("a", 1);
     const std::string name = GENERATE("a", "b");
+    if (GENERATE(false, true)) c.restart(name);
     c.stop(name, true);
     c.world.run_for(seconds(1));
-    CHECK(c.stops[name] == "log: this node is still a member; remove it first");
+    CHECK(c.stops[name] == "log: this node is a member, as far as it knows");
+
+    c.on("c").call([](auto& log, auto, auto&) { log.set_members({"a", "b"}); });
+    c.stop("c", true);
+    c.world.run_for(seconds(1));
+    CHECK(c.stops["c"] == "clean");
 }
 
 TEST_CASE("a leader or follower that is not ready names what it waits for") {

@@ -112,7 +112,9 @@ TEST_CASE("a leaving map node gives its hints to the live replicas, or reports t
     c.world.run_for(minutes(1));
     c.write_all("a");
     REQUIRE(c.store_of("a").hint_bytes > 0);
-    SECTION("connected") { CHECK_ENDS(leave(c.world, {0}), "still in the ring; remove it first"); }
+    SECTION("connected") {
+        CHECK_ENDS(leave(c.world, {0}), "this node is a member, as far as it knows");
+    }
     SECTION("cut off") {
         c.isolate({"a"});
         CHECK_ENDS(leave(c.world, {0}), "keys for other nodes are not handed off");
@@ -122,7 +124,7 @@ TEST_CASE("a leaving map node gives its hints to the live replicas, or reports t
 TEST_CASE("a map node leaves only after its removal from the ring") {
     clustered_world c({"a", "b", "c"}, GENERATE(1U, 2U));
     c.write_all("a");
-    CHECK_ENDS(leave(c.world, {2}), "still in the ring; remove it first");
+    CHECK_ENDS(leave(c.world, {2}), "this node is a member, as far as it knows");
     c.start("c");
     REQUIRE(c.change("a", {"a", "b"}));
     c.world.run_for(milliseconds(50));

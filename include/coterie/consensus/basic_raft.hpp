@@ -234,8 +234,10 @@ public:
     }
     /// Lets the entries in flight commit, and hands the leadership to a voter that responds. See `stop_progress`.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
-    /// Fails the leave of a node that knows that it is still a voter.
-    [[nodiscard]] std::string why_still_needed(steady_time now) const;
+    /// Fails the leave of a voter. A removal counts only when it is committed, because it may be undone until then.
+    [[nodiscard]] bool is_still_member() const {
+        return members_.counts(identity_.name) || latest_members().counts(identity_.name);
+    }
     /// Returns an empty text if this node is a member that has applied all that was committed at `since`, or else the cause.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// See `member_protocol`.

@@ -332,10 +332,8 @@ public:
     }
     /// Lets this node's commands finish, and hands the leadership to a voter that responds. See `stop_progress`.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
-    /// Fails the leave of a node that knows that it is still a voter.
-    [[nodiscard]] std::string why_still_needed(steady_time now) const {
-        return raft_.why_still_needed(now);
-    }
+    /// Fails the leave of a voter.
+    [[nodiscard]] bool is_still_member() const { return raft_.is_still_member(); }
     /// Returns an empty text if this node can serve all that was acknowledged before `since`, or else the cause.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// See `member_protocol`.

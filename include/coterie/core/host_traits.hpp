@@ -54,8 +54,7 @@ enum class stop_stage : std::uint8_t {
 /// That returns what the protocol still waits for, or an empty text. A stage ends when nothing is awaited, or its time is
 /// over. Whatever is still awaited at the end of the last stage is left behind, and the stop fails.
 ///
-/// A leave also fails, without a wait, if `std::string why_still_needed(steady_time now) const` then says that the cluster
-/// counts on the disk of this node.
+/// A leave also fails, without a wait, if `bool is_still_member() const` is true then: a quorum may count on the disk.
 struct stop_progress {
     stop_stage stage = stop_stage::finishing;
     /// Whether the node leaves for good, so that its disk may be deleted.
@@ -71,6 +70,8 @@ struct replica_state_hash {
 };
 
 namespace detail {
+
+inline constexpr const char* still_member_text = "this node is a member, as far as it knows";
 
 /// Returns limits that admit a message of this size, with the memory for each byte that the defaults give to 16 MiB.
 [[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {

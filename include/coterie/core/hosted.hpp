@@ -97,10 +97,10 @@ private:
     /// Messages and events that wait for records.
     [[nodiscard]] virtual std::size_t held() const noexcept = 0;
     [[nodiscard]] virtual bool is_flushed() const = 0;
-    /// These three return the text of the protocol, which may be empty. Requires: they are called within `step`.
+    /// These two return what the protocol waits for, or an empty text. Requires: they are called within `step`.
     [[nodiscard]] virtual std::string continue_stop(const stop_progress& stop) = 0;
     [[nodiscard]] virtual std::string why_not_ready(steady_time since) = 0;
-    [[nodiscard]] virtual std::string why_still_needed() const = 0;
+    [[nodiscard]] virtual bool is_still_member() const = 0;
     [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
 
     /// The next deadline, and the place among the protocols of the host.
@@ -212,10 +212,10 @@ private:
             return protocol_.why_not_ready(since, now(), out_);
         return {};
     }
-    [[nodiscard]] std::string why_still_needed() const override {
-        if constexpr (requires { protocol_.why_still_needed(now()); })
-            return protocol_.why_still_needed(now());
-        return {};
+    [[nodiscard]] bool is_still_member() const override {
+        if constexpr (requires { bool{protocol_.is_still_member()}; })
+            return protocol_.is_still_member();
+        return false;
     }
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
         if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })

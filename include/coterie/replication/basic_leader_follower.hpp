@@ -4,6 +4,7 @@
 // The class behind `leader_follower`. Include replication/leader_follower.hpp, which says what it is for. Its functions
 // are defined in impl/leader_follower/.
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -160,11 +161,10 @@ public:
     }
     /// Ships a leader's log during `host::stop` and `host::leave`. See `stop_progress`.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
-    /// Fails the leave of a leader, and of a follower to which a leader still ships its log.
-    [[nodiscard]] std::string why_still_needed(steady_time now) const {
-        const bool follows =
-            !leader_.empty() && now < saturating_add(leader_heard_at_, options_.answer_timeout);
-        return is_leader_ || follows ? "this node is still a member; remove it first" : "";
+    /// Fails the leave of a node with a log, unless it has a list of `members()` that lacks it.
+    [[nodiscard]] bool is_still_member() const {
+        const bool is_listed = std::ranges::find(members(), identity_.name) != members().end();
+        return log_.last() > 0 && (is_leader_ || is_listed || members().empty());
     }
     /// Returns what `host::wait_until_ready` waits for, or an empty text.
     std::string why_not_ready(steady_time since, steady_time now, output& out) const;

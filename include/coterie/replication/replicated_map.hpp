@@ -187,9 +187,7 @@ public:
         return integrity_.guard([&] { return copies_.hand_off_all(is_reachable, now); });
     }
     /// Fails the leave of a node that is in the ring.
-    [[nodiscard]] std::string why_still_needed(steady_time /*now*/) const {
-        return copies_.ranges_.size() > 0 ? "this node is still in the ring; remove it first" : "";
-    }
+    [[nodiscard]] bool is_still_member() const noexcept { return copies_.ranges_.size() > 0; }
     /// See `host::wait_until_ready`. The node has its ranges, its store works, and a quorum for each key responds.
     std::string why_not_ready(steady_time since, steady_time now, output& out) {
         return integrity_.guard([&] { return copies_.why_not_ready(since, now, out); });

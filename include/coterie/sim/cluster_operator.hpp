@@ -25,6 +25,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/detail/type_tag.hpp>
+#include <coterie/core/host_traits.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
@@ -268,13 +269,17 @@ COTERIE_DETAIL_DECL void cluster_operator::plan_new_disk(procedure& p, node& n) 
     plan_readiness(p, n);
 }
 
-// As the manual asks of an operator, it gives up the disk only after a leave has succeeded.
+// As the manual asks of an operator, it gives up the disk only when a leave has handed everything over.
 COTERIE_DETAIL_DECL void cluster_operator::plan_departure(procedure& p, node& n) {
     plan_step(p, "remove_member", steps.remove_member, n);
     const auto leave = [this, &n](const step_done& done) {
         if (n.state() == node_state::down) world_->restart(n.id());
         stop_program(n, true, [this, &n, done](bool is_clean) {
-            if (!is_clean) return world_->restart(n.id());
+            const host* const ended = host_on(n);
+            const bool has_missed_removal =
+                steps.remove_member && ended != nullptr &&
+                ended->left_behind().ends_with(coterie::detail::still_member_text);
+            if (!is_clean && !has_missed_removal) return world_->restart(n.id());
             retire(n);
             done();
         });

@@ -89,7 +89,6 @@ struct raft_state {
     struct stop_state {
         std::uint64_t last_entry = 0;                    // when it began
         steady_time patient_until = steady_time::min();  // in this stage
-        bool had_leader = false;                         // before the handover
         bool declines_to_lead = false;
         quorum::node_set asked;  // to take over
         steady_time asked_at = steady_time::min();

@@ -140,7 +140,8 @@ COTERIE_DETAIL_DECL void host::advance_stages() {
             stage = stop_stage::departing;
         } else {
             if (awaited.empty() && stop_.progress.is_leaving)
-                awaited = ask_protocols([](auto& p) { return p.why_still_needed(); });
+                awaited = ask_protocols(
+                    [](auto& p) { return p.is_still_member() ? detail::still_member_text : ""; });
             // Under load, the disk and the streams would never be idle if messages still came in.
             stop_.is_closing = true;
             stop_.left_by_protocols = std::move(awaited);

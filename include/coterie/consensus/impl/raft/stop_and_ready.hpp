@@ -26,10 +26,6 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
             stopping_.patient_until = saturating_add(now, options_.election_timeout);
             stopping_.last_entry = last_index();
         }
-        const bool is_unsure = leader_.empty() && latest_members().counts(identity_.name);
-        if (stop.is_leaving && is_unsure && now < stopping_.patient_until)
-            return "no leader is known";
-        stopping_.had_leader = !leader_.empty();
         const bool waits = commit_ < stopping_.last_entry && expects_progress(now);
         return waits ? "entries are not committed" : "";
     }
@@ -48,14 +44,6 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
     // The next leader may need this node for its quorum. A candidate that wins has to hand over in turn.
     const bool is_electing = !vote_.empty() && term_of(commit_) != term_;
     return is_electing && expects_progress(now) ? "an election is in progress" : "";
-}
-
-// A node may have missed the entry that has removed it. Then no leader talks to it any more.
-template <replicable C, class E, class M>
-std::string basic_raft<C, E, M>::why_still_needed(steady_time /*now*/) const {
-    const bool is_voter = latest_members().counts(identity_.name) && !has_lost_disk();
-    const bool is_current = stopping_.had_leader || !leader_.empty() || is_alone();
-    return is_voter && is_current ? "this node is still a voter; remove it first" : "";
 }
 
 // Asks one voter after another, because one that is stopping too ignores the request.
