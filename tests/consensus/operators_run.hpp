@@ -118,6 +118,11 @@ public:
         };
         steps.backup = [this](sim::node& n, const sim::step_done& done) { back_up(n, done); };
         steps.restore = [this](sim::node& n, const sim::step_done& done) { restore(n, done); };
+        steps.wait_until_ready = [this](sim::node& n, const sim::step_done& done) {
+            // A disk may also be lost while a voter of a restored cluster is late.
+            if (operators_.unfinished().starts_with("restore")) return done();
+            if (sim::host* const node = host_of(n.name())) node->wait_until_ready(seconds(5), done);
+        };
         steps.allows = [this](const sim::fault& f) {
             if (!allows(f)) return false;
             note_action(f);

@@ -91,6 +91,8 @@ constexpr sim::fault_weights all_actions{.stop = 1,
 TEST_CASE("an operator stops and upgrades nodes") {
     CHECK(operated().run("at 1s stop n1") == lines{"stop n1"});
     CHECK(operated().run("at 1s stop n1 for 1ms") == lines{"stop n1", "start 2 of n1"});
+    CHECK(operated().run("at 1s stop n1 for 9s\nat 3s restart n1\nat 4s stop n1").back() ==
+          "stop n1");
     CHECK(operated().run("at 1s leave n1\nat 5s calm") == lines{"leave n1", "start 2 of n1"});
     CHECK(operated().run("at 1s stop n1\nat 1500ms calm") == lines{"stop n1", "start 2 of n1"});
     CHECK(operated().run("at 0s pause n1\nat 1s stop n1").empty());
@@ -145,6 +147,14 @@ TEST_CASE("no node starts before its directory is restored") {
     CHECK(cluster.run("at 1s backup n2\nat 3s restore\nat 4s restart n3\nat 5s calm") ==
           lines{"backup n2", "restore n1", "start 1 of n1", "restore n2", "start 1 of n2",
                 "restore n3", "start 1 of n3"});
+}
+
+TEST_CASE("no machine is replaced before a restored cluster is ready") {
+    operated cluster;
+    cluster.operators.steps.wait_until_ready = [](sim::node&, const sim::step_done&) {};
+    cluster.run("at 1s backup n1\nat 2s restore\nat 3s replace n2");
+    CHECK(cluster.operators.unfinished() == "restore, in wait_until_ready");
+    CHECK(cluster.operators.members() == lines{"n1", "n2", "n3"});
 }
 
 TEST_CASE("an operator destroys no more disks than it may") {

@@ -219,8 +219,8 @@ COTERIE_DETAIL_DECL void cluster_operator::stop_for_restart(node& n, fault_kind 
         // A calm that came during the stop has found the node up, and has not restarted it.
         if (changes_version || calms_ != calms) return world_->restart(n.id());
         if (downtime.count() == 0) return;
-        world_->after(downtime, [this, &n] {
-            if (n.state() == node_state::down) world_->restart(n.id());
+        world_->after(downtime, [this, &n, stopped = n.incarnation()] {
+            if (n.incarnation() == stopped) world_->restart(n.id());
         });
     });
 }
@@ -302,6 +302,7 @@ COTERIE_DETAIL_DECL void cluster_operator::plan_restore(procedure& p) {
         };
         p.remaining.push_back({"start", start});
     }
+    for (const std::string& name : members_) plan_readiness(p, machine(name));
 }
 
 COTERIE_DETAIL_DECL void cluster_operator::plan_readiness(procedure& p, node& n) {

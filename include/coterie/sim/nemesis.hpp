@@ -148,7 +148,8 @@ COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
     if (world_->show_to_operator_) {
         fault renamed = f;
         world_->show_to_operator_(renamed);
-        return detail::is_action(f.kind) || apply_to_world(renamed);
+        if (!detail::is_action(f.kind)) return apply_to_world(renamed);
+        return f.node.empty() || world_->find(f.node).has_value();
     }
     if (!detail::is_action(f.kind)) return apply_to_world(f);
     std::string what;

@@ -43,7 +43,7 @@ struct procedures {
     step remove_member{};
     /// Takes a node back that has an empty disk or an older copy. The default is `remove_member` and then `add_member`.
     step repair{};
-    /// Ends when a new or repaired node has the data. The default for a host is `wait_until_ready`.
+    /// Ends when a new, repaired or restored node has the data. The default for a host is `wait_until_ready`.
     step wait_until_ready{};
     /// Takes a backup through this node, and keeps it in a variable of the test.
     step backup{};
