@@ -260,7 +260,8 @@ TEST_CASE("new replicators do not make each other ready") {
     c.world.partition({{3, 4}});
     c.settle();
     c.update(4, add_item(2), 2);
-    CHECK(readiness(c.world, 3, minutes(3)) == "value: waits for the state of n0");
+    CHECK(readiness(c.world, 3, minutes(3)) ==
+          "value: waits for the state of n0, or for remove_peer");
     SECTION("a ready peer stands in for a dead contact") {
         c.world.crash(0);
         c.world.heal();

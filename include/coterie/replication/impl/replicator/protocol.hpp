@@ -195,7 +195,7 @@ std::string replicator<State>::why_not_ready(steady_time /*since*/, steady_time 
     if (awaited.empty()) return {};
     mesh_.ask_if_complete(now, from_mesh_);
     pass_messages(out);
-    return "waits for the state of " + awaited;
+    return "waits for the state of " + awaited + ", or for remove_peer";
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
