@@ -389,13 +389,13 @@ private:
                is_progressing(milliseconds(200)) && std::ranges::all_of(members_, serves);
     }
     std::string statuses() {
-        std::string text =
+        std::string lines =
             '\n' + std::string(describe(mode_)) + ", k " + std::to_string(tolerated_);
         for (const std::string& name : members_) {
-            text += '\n' + name + (is_eligible(name) ? ": " : ", excluded: ");
-            if (log_on(name) != nullptr) log_on(name)->protocol().status().append_to(text);
+            lines += '\n' + name + (is_eligible(name) ? ": " : ", excluded: ");
+            if (log_on(name) != nullptr) log_on(name)->protocol().status().append_to(lines);
         }
-        return text;
+        return lines;
     }
     std::string check_states() {
         world_.run_for(seconds(1));

@@ -57,9 +57,8 @@ struct bounds {
 
     std::size_t voters = 3;
     std::size_t learners = 0;
-    std::size_t spares = 0;  ///< nodes that run and are no members yet
-    bool is_founded =
-        true;  ///< whether the search begins with `a` as leader, or before any election
+    std::size_t spares = 0;     ///< nodes that run and are no members yet
+    bool is_founded = true;     ///< whether `a` leads at first; if not, nobody does
     bool is_restored = false;   ///< whether the voters begin with a backup, or with empty disks
     bool slow_disks = false;    ///< whether a write waits for the action `sync`
     bool repeats_boot = false;  ///< whether all starts of all nodes have the same boot number

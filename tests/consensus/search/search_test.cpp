@@ -180,7 +180,7 @@ TEST_CASE("search: finds the fault behind a reverted fix") {
     check_found("previous_not_checked", "everything", "log matching");
     check_found("first_leader_by_majority", "first start", "log matching");
     check_found("first_disks_bind_late", "first start", "state machine safety");
-    check_found("restored_leader_by_majority", "restore", "state machine safety");
+    check_found("restored_leader_by_majority", "restore", "leader completeness");
 }
 
 TEST_CASE("search: no state within larger bounds violates a property", "[.sweep]") {
