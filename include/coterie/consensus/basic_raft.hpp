@@ -234,10 +234,8 @@ public:
     }
     /// Lets the entries in flight commit, and hands the leadership to a voter that responds. See `stop_progress`.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
-    /// Fails the leave of a voter. A removal counts only when it is committed, because it may be undone until then.
-    [[nodiscard]] bool is_still_member() const {
-        return members_.counts(identity_.name) || latest_members().counts(identity_.name);
-    }
+    /// Fails the leave of a voter. The log decides, because no leader tells a removed node what is committed.
+    [[nodiscard]] bool is_still_member() const { return latest_members().counts(identity_.name); }
     /// Returns an empty text if this node is a member that has applied all that was committed at `since`, or else the cause.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// See `member_protocol`.

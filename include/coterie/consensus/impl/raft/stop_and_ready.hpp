@@ -26,8 +26,11 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
             stopping_.patient_until = saturating_add(now, options_.election_timeout);
             stopping_.last_entry = last_index();
         }
-        const bool waits = commit_ < stopping_.last_entry && expects_progress(now);
-        return waits ? "entries are not committed" : "";
+        if (!expects_progress(now)) return {};
+        // The others can commit a removal while its entry is still in flight to this node.
+        if (stop.is_leaving && role_ == raft_role::follower && is_still_member())
+            return "the entry that removes this node has not come";
+        return commit_ < stopping_.last_entry ? "entries are not committed" : "";
     }
 
     if (!std::exchange(stopping_.declines_to_lead, true)) {
