@@ -33,16 +33,18 @@ TEST_CASE("OPEN FAULT: a replicator is ready too early if the value moves betwee
     const auto shrunk = sim::replay(scenario, R"(
 seed 159
 nodes 4
-operations 1
+operations 12
 at 2s     disk n1 copy
 at 2s     disk n1 revert
 at 4s     links duplicate 5.5%
-at 4000181us upgrade n1
 at 4280883us disk n1 empty
-at 4400ms scale down n4
+at 5s     scale down n4
 at 4s     disk n2 copy
+at 4s     disk n2 revert
+at 5s     cut n1 -> n2
 at 5130466us upgrade n3
-at 5200ms disk n2 revert
+at 5192057us disk n2 revert
+at 5300ms release n1 -> n2
 at 6100ms disk n1 revert
 from 40s  calm
 )");
