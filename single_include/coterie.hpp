@@ -8271,6 +8271,8 @@ struct replica_state_hash {
 
 namespace detail {
 
+inline constexpr const char* still_member_text = "this node is a member, as far as it knows";
+
 [[nodiscard]] constexpr decode_limits limits_for_messages(std::size_t max_message) noexcept {
     constexpr std::size_t most = ~std::size_t{0};
     decode_limits limits;
@@ -43231,7 +43233,7 @@ private:
 
     [[nodiscard]] virtual std::string continue_stop(const stop_progress& stop) = 0;
     [[nodiscard]] virtual std::string why_not_ready(steady_time since) = 0;
-    [[nodiscard]] virtual std::string why_still_needed() const = 0;
+    [[nodiscard]] virtual bool is_still_member() const = 0;
     [[nodiscard]] virtual std::optional<replica_state_hash> hash_replica() = 0;
 
     using turn = std::pair<steady_time, std::size_t>;
@@ -43324,10 +43326,10 @@ private:
             return protocol_.why_not_ready(since, now(), out_);
         return {};
     }
-    [[nodiscard]] std::string why_still_needed() const override {
-        if constexpr (requires { protocol_.why_still_needed(now()); })
-            return protocol_.why_still_needed(now());
-        return {};
+    [[nodiscard]] bool is_still_member() const override {
+        if constexpr (requires { bool{protocol_.is_still_member()}; })
+            return protocol_.is_still_member();
+        return false;
     }
     [[nodiscard]] std::optional<replica_state_hash> hash_replica() override {
         if constexpr (requires { std::optional<replica_state_hash>(protocol_.hash_replica()); })
@@ -44024,7 +44026,8 @@ COTERIE_DETAIL_DECL void host::advance_stages() {
             stage = stop_stage::departing;
         } else {
             if (awaited.empty() && stop_.progress.is_leaving)
-                awaited = ask_protocols([](auto& p) { return p.why_still_needed(); });
+                awaited = ask_protocols(
+                    [](auto& p) { return p.is_still_member() ? detail::still_member_text : ""; });
 
             stop_.is_closing = true;
             stop_.left_by_protocols = std::move(awaited);
@@ -45711,8 +45714,8 @@ COTERIE_DETAIL_DECL void cluster_operator::stop_for_restart(node& n, fault_kind 
 
         if (changes_version || calms_ != calms) return world_->restart(n.id());
         if (downtime.count() == 0) return;
-        world_->after(downtime, [this, &n] {
-            if (n.state() == node_state::down) world_->restart(n.id());
+        world_->after(downtime, [this, &n, stopped = n.incarnation()] {
+            if (n.incarnation() == stopped) world_->restart(n.id());
         });
     });
 }
@@ -45766,7 +45769,11 @@ COTERIE_DETAIL_DECL void cluster_operator::plan_departure(procedure& p, node& n)
     const auto leave = [this, &n](const step_done& done) {
         if (n.state() == node_state::down) world_->restart(n.id());
         stop_program(n, true, [this, &n, done](bool is_clean) {
-            if (!is_clean) return world_->restart(n.id());
+            const host* const ended = host_on(n);
+            const bool has_missed_removal =
+                steps.remove_member && ended != nullptr &&
+                ended->left_behind().ends_with(coterie::detail::still_member_text);
+            if (!is_clean && !has_missed_removal) return world_->restart(n.id());
             retire(n);
             done();
         });
@@ -45789,6 +45796,7 @@ COTERIE_DETAIL_DECL void cluster_operator::plan_restore(procedure& p) {
         };
         p.remaining.push_back({"start", start});
     }
+    for (const std::string& name : members_) plan_readiness(p, machine(name));
 }
 
 COTERIE_DETAIL_DECL void cluster_operator::plan_readiness(procedure& p, node& n) {
@@ -45944,7 +45952,8 @@ COTERIE_DETAIL_DECL bool nemesis::apply(const fault& f) {
     if (world_->show_to_operator_) {
         fault renamed = f;
         world_->show_to_operator_(renamed);
-        return detail::is_action(f.kind) || apply_to_world(renamed);
+        if (!detail::is_action(f.kind)) return apply_to_world(renamed);
+        return f.node.empty() || world_->find(f.node).has_value();
     }
     if (!detail::is_action(f.kind)) return apply_to_world(f);
     std::string what;
@@ -53055,7 +53064,6 @@ struct raft_state {
     struct stop_state {
         std::uint64_t last_entry = 0;
         steady_time patient_until = steady_time::min();
-        bool had_leader = false;
         bool declines_to_lead = false;
         quorum::node_set asked;
         steady_time asked_at = steady_time::min();
@@ -53520,7 +53528,7 @@ public:
 
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
 
-    [[nodiscard]] std::string why_still_needed(steady_time now) const;
+    [[nodiscard]] bool is_still_member() const { return latest_members().counts(identity_.name); }
 
     std::string why_not_ready(steady_time since, steady_time now, output& out);
 
@@ -54701,9 +54709,7 @@ public:
 
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
 
-    [[nodiscard]] std::string why_still_needed(steady_time now) const {
-        return raft_.why_still_needed(now);
-    }
+    [[nodiscard]] bool is_still_member() const { return raft_.is_still_member(); }
 
     std::string why_not_ready(steady_time since, steady_time now, output& out);
 
@@ -57094,12 +57100,11 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
             stopping_.patient_until = saturating_add(now, options_.election_timeout);
             stopping_.last_entry = last_index();
         }
-        const bool is_unsure = leader_.empty() && latest_members().counts(identity_.name);
-        if (stop.is_leaving && is_unsure && now < stopping_.patient_until)
-            return "no leader is known";
-        stopping_.had_leader = !leader_.empty();
-        const bool waits = commit_ < stopping_.last_entry && expects_progress(now);
-        return waits ? "entries are not committed" : "";
+        if (!expects_progress(now)) return {};
+
+        if (stop.is_leaving && role_ == raft_role::follower && is_still_member())
+            return "the entry that removes this node has not come";
+        return commit_ < stopping_.last_entry ? "entries are not committed" : "";
     }
 
     if (!std::exchange(stopping_.declines_to_lead, true)) {
@@ -57116,13 +57121,6 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
 
     const bool is_electing = !vote_.empty() && term_of(commit_) != term_;
     return is_electing && expects_progress(now) ? "an election is in progress" : "";
-}
-
-template <replicable C, class E, class M>
-std::string basic_raft<C, E, M>::why_still_needed(steady_time  ) const {
-    const bool is_voter = latest_members().counts(identity_.name) && !has_lost_disk();
-    const bool is_current = stopping_.had_leader || !leader_.empty() || is_alone();
-    return is_voter && is_current ? "this node is still a voter; remove it first" : "";
 }
 
 template <replicable C, class E, class M>
@@ -72365,10 +72363,9 @@ public:
 
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
 
-    [[nodiscard]] std::string why_still_needed(steady_time now) const {
-        const bool follows =
-            !leader_.empty() && now < saturating_add(leader_heard_at_, options_.answer_timeout);
-        return is_leader_ || follows ? "this node is still a member; remove it first" : "";
+    [[nodiscard]] bool is_still_member() const {
+        const bool is_listed = std::ranges::find(members(), identity_.name) != members().end();
+        return log_.last() > 0 && (is_leader_ || is_listed || members().empty());
     }
 
     std::string why_not_ready(steady_time since, steady_time now, output& out) const;
@@ -79800,9 +79797,7 @@ public:
         return integrity_.guard([&] { return copies_.hand_off_all(is_reachable, now); });
     }
 
-    [[nodiscard]] std::string why_still_needed(steady_time  ) const {
-        return copies_.ranges_.size() > 0 ? "this node is still in the ring; remove it first" : "";
-    }
+    [[nodiscard]] bool is_still_member() const noexcept { return copies_.ranges_.size() > 0; }
 
     std::string why_not_ready(steady_time since, steady_time now, output& out) {
         return integrity_.guard([&] { return copies_.why_not_ready(since, now, out); });
@@ -80655,7 +80650,7 @@ std::string replicator<State>::why_not_ready(steady_time  , steady_time now, out
     if (awaited.empty()) return {};
     mesh_.ask_if_complete(now, from_mesh_);
     pass_messages(out);
-    return "waits for the state of " + awaited;
+    return "waits for the state of " + awaited + ", or for remove_peer";
 }
 
 }
