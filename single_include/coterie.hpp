@@ -45514,7 +45514,7 @@ private:
 };
 
 struct procedures {
-    using step = callback<void(node&, step_done)>;
+    using step = callback<void(node&, const step_done&)>;
 
     step add_member{};
 
@@ -45583,7 +45583,7 @@ private:
     };
     struct named_step {
         const char* name;
-        callback<void(step_done)> attempt;
+        callback<void(const step_done&)> attempt;
     };
     struct procedure {
         fault action;

@@ -95,8 +95,8 @@ TEST_CASE("a whole map stops quickly, and keeps the writes that asked for no syn
     clustered_world c({"a", "b", "c"});
     c["a"].map().write("key", "value", seconds(1), [](const auto& result) { CHECK(result); });
     c.world.run_for(milliseconds(50));
-    if (is_at_once) CHECK(stop(c.world, {0, 1, 2}) == "");
-    for (trace::node_id id = 0; id < 3 && !is_at_once; ++id) CHECK(stop(c.world, {id}) == "");
+    if (is_at_once) CHECK(stop(c.world, {0, 1, 2}).empty());
+    for (trace::node_id id = 0; id < 3 && !is_at_once; ++id) CHECK(stop(c.world, {id}).empty());
 
     for (const char* name : {"a", "b", "c"}) {
         c.start(name);
@@ -128,7 +128,7 @@ TEST_CASE("a map node leaves only after its removal from the ring") {
     c.start("c");
     REQUIRE(c.change("a", {"a", "b"}));
     c.world.run_for(milliseconds(50));
-    CHECK(leave(c.world, {2}) == "");
+    CHECK(leave(c.world, {2}).empty());
     CHECK(c.read_all("a") == clustered_world::key_count);
     CHECK(c.stale_reads == 0);
 }
@@ -202,8 +202,8 @@ TEST_CASE("a map whose store has not synced is not ready, and its stop says so")
 TEST_CASE("the last replicator cannot leave with the value") {
     swim_shops c;
     c.update(0, add_item(1), 3);
-    CHECK(leave(c.world, {0}) == "");
-    CHECK(leave(c.world, {1}) == "");
+    CHECK(leave(c.world, {0}).empty());
+    CHECK(leave(c.world, {1}).empty());
     CHECK_ENDS(leave(c.world, {2}), "no peer that stays has acknowledged the value");
 }
 
@@ -213,8 +213,8 @@ TEST_CASE("a whole cluster of replicators stops quickly") {
     CAPTURE(is_durable, is_at_once);
     const auto check = [&](shop_cluster&& c) {
         for (trace::node_id id = 0; id < 3; ++id) c.update(id, add_item(static_cast<int>(id)), 3);
-        if (is_at_once) CHECK(stop(c.world, {0, 1, 2}) == "");
-        for (trace::node_id id = 0; id < 3 && !is_at_once; ++id) CHECK(stop(c.world, {id}) == "");
+        if (is_at_once) CHECK(stop(c.world, {0, 1, 2}).empty());
+        for (trace::node_id id = 0; id < 3 && !is_at_once; ++id) CHECK(stop(c.world, {id}).empty());
     };
     check(shop_cluster(3, {.is_durable = is_durable}));
     check(swim_shops(is_durable));
@@ -226,7 +226,7 @@ TEST_CASE("peers take the last update of a replicator that has left SWIM") {
     members.call([](auto& swim, steady_time now, auto& out) { swim.leave(now, out); });
     c.settle();
     c.update(0, add_item(1));
-    CHECK(stop(c.world, {0}) == "");
+    CHECK(stop(c.world, {0}).empty());
     c.settle();
     CHECK(c.state(1).items.contains(1));
 }
@@ -238,7 +238,7 @@ TEST_CASE("replicators do not leave with updates that the remaining node lacks")
     c.update(0, add_item(1), 2);
     SECTION("two at once") { CHECK_ENDS(leave(c.world, {0, 1}), "n2 may lack updates"); }
     SECTION("in turn, and again after a restart") {
-        CHECK(leave(c.world, {0}) == "");
+        CHECK(leave(c.world, {0}).empty());
         CHECK_ENDS(leave(c.world, {1}), "n2 may lack updates");
         c.world.restart(1);
         c.settle();
@@ -247,7 +247,7 @@ TEST_CASE("replicators do not leave with updates that the remaining node lacks")
     c.world.heal();
     c.world.restart(1);
     c.settle();
-    CHECK(leave(c.world, {1}) == "");
+    CHECK(leave(c.world, {1}).empty());
     CHECK(c.state(2).items.contains(1));
 }
 

@@ -85,7 +85,7 @@ private:
     };
     struct named_step {
         const char* name;
-        callback<void(step_done)> attempt;
+        callback<void(const step_done&)> attempt;
     };
     struct procedure {
         fault action;

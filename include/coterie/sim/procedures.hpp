@@ -34,7 +34,7 @@ private:
 ///
 /// A step gets the node that it is about, which may be down. It must be safe to repeat.
 struct procedures {
-    using step = callback<void(node&, step_done)>;
+    using step = callback<void(node&, const step_done&)>;
 
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     /// Adds a new node, which has started with an empty disk, to the cluster.
