@@ -142,13 +142,16 @@ private:
         });
     }
 
-    /// A leave may fail without a fault, because the replicas of a hint may all be stopped.
+    /// A node in the ring cannot leave. A stop that overlaps a leave gets the same result.
     void stop(host& node, bool is_leaving, callback<void(bool)> done) {
         const std::chrono::seconds limit(5);
-        if (is_leaving) return node.leave(limit, std::move(done));
+        if (is_leaving) {
+            leaving_boots_.insert(node.boot());
+            return node.leave(limit, std::move(done));
+        }
         node.stop(limit, [&, done = std::move(done)](bool is_clean) mutable {
-            const bool is_handing_off = node.left_behind().ends_with("not handed off");
-            if (operator_runs::is_healthy(run_.world.seed()) && !is_handing_off)
+            if (operator_runs::is_healthy(run_.world.seed()) &&
+                !leaving_boots_.contains(node.boot()))
                 run_.expect(is_clean, "a healthy stop fails: " + node.left_behind());
             done(is_clean);
         });
@@ -178,6 +181,7 @@ private:
     }
 
     sim::trial& run_;
+    std::set<std::uint64_t> leaving_boots_;
     rng random_;
     std::map<std::string, cluster> nodes_;
     std::set<std::string> restored_;
