@@ -72,9 +72,9 @@ TEST_CASE("drawn actions of operators find the mistakes in founding and stopping
     CAPTURE(mistake);
     std::uint64_t seed = 1;
     const auto loses_write = [&] { return operated_shipping(seed).run().starts_with("lost"); };
-    while (seed <= 100 && !with_mutant(mistake, loses_write)) ++seed;
+    while (seed <= 500 && !with_mutant(mistake, loses_write)) ++seed;
     CAPTURE(seed);
-    CHECK(seed <= 100);
+    CHECK(seed <= 500);
     CHECK_FALSE(loses_write());
 }
 

@@ -367,6 +367,12 @@ private:
             if (is_leaving) return running.leave(seconds(2), std::move(then));
             running.stop(seconds(2), std::move(then));
         };
+        steps.wait_until_ready = [this](sim::node& node, const sim::step_done& done) {
+            // A disk may also be lost before a restored cluster serves.
+            if (operators_.unfinished().starts_with("restore")) return done();
+            if (auto* const running = world_.program<sim::host>(node.id()))
+                running->wait_until_ready(seconds(5), done);
+        };
         steps.backup = [this](sim::node&, const sim::step_done& done) {
             backup_.clear();
             for (const std::string& name : members_)
