@@ -247,5 +247,5 @@ TEST_CASE("the log names what a stop leaves behind") {
     run.sum("a").submit(1, seconds(60), [](const auto&) {});
     run["a"].stop(seconds(1));
     run.world.run_for(seconds(2));
-    CHECK(run.count("a", "error host: stops before it is done: sum: ") == 1);
+    CHECK(run.count("a", "error stops before it is done: sum: ") == 1);
 }
