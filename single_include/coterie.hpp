@@ -45497,7 +45497,7 @@ COTERIE_DETAIL_DECL host_traits host::traits() const {
 
 }
 
-// <coterie/sim/procedures.hpp>
+// <coterie/sim/cluster_operator.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 class step_done {
@@ -45536,11 +45536,6 @@ struct procedures {
 
     std::size_t max_running = 1;
 };
-
-}
-
-// <coterie/sim/cluster_operator.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
 class cluster_operator {
 public:

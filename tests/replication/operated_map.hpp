@@ -26,7 +26,6 @@
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/host.hpp>
-#include <coterie/sim/procedures.hpp>
 #include <coterie/sim/test.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
