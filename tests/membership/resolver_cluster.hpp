@@ -97,6 +97,12 @@ public:
         }
         return ids;
     }
+    [[nodiscard]] std::size_t count_clusters() {
+        std::set<std::uint64_t> clusters;
+        for (const trace::node_id id : active())
+            clusters.insert(at(id).protocol().roster().cluster);
+        return clusters.size();
+    }
     /// Returns whether each active node has exactly the active nodes in its roster.
     [[nodiscard]] bool is_settled() {
         const node_ids ids = active();
@@ -137,8 +143,18 @@ public:
         }
         return found;
     }
+    /// Returns the nodes that have reported that their cluster yields, in order.
+    [[nodiscard]] node_ids yielded() const {
+        node_ids ids;
+        for (const record& r : history) {
+            if (r.event.has_yielded) ids.push_back(r.node);
+        }
+        std::ranges::sort(ids);
+        return ids;
+    }
 
     membership::resolver_options options;
+    bool allows_rivals = false;  ///< the test starts `founders` nodes behind a partition
     bool ends_processes = true;  ///< on `must_stop`; else they linger
     bool has_lock_service = true;
     std::chrono::nanoseconds lock_delay = std::chrono::milliseconds(100);
@@ -168,7 +184,8 @@ private:
             const std::string& name = world.at(other).name();
             if (taken_over_.contains({name, theirs.find(name)->process}))
                 violations += name + " is active after its work was taken over\n";
-            if (e.what == event_kind::activated && theirs.cluster != roster.cluster)
+            if (e.what == event_kind::activated && !allows_rivals &&
+                theirs.cluster != roster.cluster)
                 violations += "two clusters are active\n";
         }
     }

@@ -25,6 +25,8 @@ TEST_CASE("drawn actions find the mutants of the resolver", "[slow]") {
     CHECK(is_found("leave_stays_in_roster", "is stopped by others"));
     CHECK(is_found("withdrawn_joiner_admitted", "is stopped by others"));
     CHECK(is_found("takeover_before_must_stop", "works after the takeover"));
+    CHECK(is_found("rival_ignored", "two clusters outlast the heal"));
+    CHECK(is_found("yields_to_any_rival", "the wrong nodes have yielded"));
 }
 
 }  // namespace

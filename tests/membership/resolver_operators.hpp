@@ -7,7 +7,11 @@
 // The model: a process works from `activated` to `must_stop`, and nobody takes over from it meanwhile. Half of the seeds
 // have only graceful actions and bad links. There each stop succeeds, and stops no other node. The rest also have crashes,
 // partitions and lost machines. In the end, all members are active in one roster.
+//
+// Then some members restart behind a partition with too few `founders`, and found a second cluster. In a graceful seed,
+// the heal stops exactly these. In the rest, all faults and actions are drawn again while the clusters meet.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -62,17 +66,9 @@ public:
         for (const std::string& name : operators_.members())
             cluster_.net.add(name, [this](host& node) { start(node); });
         if (!cluster_.wait_for_active(size_)) return "no cluster was founded";
-
-        world_.links().set_profile(
-            {.loss = most_loss_ / 200.0 * static_cast<double>(uniform_below(random_, 3))});
-        sim::run_script(world_, draw_faults());
-        supervise(fault_time + seconds(1));
-        world_.links().set_profile({});
-        for (int i = 0; i < 120 && !is_whole(); ++i) supervise(seconds(5));
-        // A node that has lost its side stays active for a while.
-        if (is_graceful_) supervise(seconds(45));
-        if (!is_whole())
-            report("no recovery: " + operators_.unfinished() + cluster_.describe_nodes());
+        inject_faults(seconds(0));
+        recover();
+        if (cluster_.violations.empty() && operators_.members().size() > 1) restart_minority();
         return cluster_.violations;
     }
 
@@ -82,6 +78,9 @@ public:
     [[nodiscard]] std::size_t takeovers() const {
         return cluster_.events_of(event_kind::removed).size();
     }
+    [[nodiscard]] bool has_yielded() const { return !cluster_.yielded().empty(); }
+    [[nodiscard]] bool is_graceful() const { return is_graceful_; }
+    [[nodiscard]] strategy_kind strategy() const { return strategy_; }
 
 private:
     using seconds = std::chrono::seconds;
@@ -139,9 +138,50 @@ private:
         return sim::draw_script(profile, first_names(), random_);
     }
 
+    void inject_faults(std::chrono::nanoseconds begin) {
+        world_.links().set_profile(
+            {.loss = most_loss_ / 200.0 * static_cast<double>(uniform_below(random_, 3))});
+        sim::fault_script script = draw_faults();
+        for (sim::fault& f : script.faults) f.at += begin;
+        sim::run_script(world_, std::move(script));
+        supervise(fault_time + seconds(1));
+        world_.links().set_profile({});
+    }
+
+    void recover() {
+        for (int i = 0; i < 120 && !is_whole(); ++i) supervise(seconds(5));
+        // A node that has lost its side stays active for a while.
+        if (is_graceful_) supervise(seconds(45));
+        if (cluster_.count_clusters() > 1) report("two clusters outlast the heal");
+        if (!is_whole())
+            report("no recovery: " + operators_.unfinished() + cluster_.describe_nodes());
+    }
+
+    void restart_minority() {
+        node_ids minority = cluster_.active();
+        most_founders_ = 1 + uniform_below(random_, minority.size() / 2);
+        while (minority.size() > most_founders_)
+            std::erase(minority, trace::node_id{minority[uniform_below(random_, minority.size())]});
+        cluster_.allows_rivals = true;
+        if (is_graceful_ || strategy_ == strategy_kind::everybody ||
+            uniform_below(random_, 3) == 0) {
+            // After a leave, the first cluster survives the partition with each strategy.
+            for (const trace::node_id id : minority) stop(id, true, [](bool /*is_clean*/) {});
+            world_.run_for(seconds(60));
+            for (const trace::node_id id : minority) world_.crash(id);
+        }
+        world_.partition({minority});
+        for (int i = 0; i < 300 && cluster_.count_clusters() < 2; ++i) supervise(seconds(1));
+        supervise(seconds(1 + uniform_below(random_, 60)));
+        world_.heal();
+        if (!is_graceful_) inject_faults(world_.now().time_since_epoch());
+        recover();
+        if (is_graceful_ && cluster_.yielded() != minority) report("the wrong nodes have yielded");
+    }
+
     void start(host& node) {
         const std::vector<std::string>& members = operators_.members();
-        membership::resolver_options options{.founders = members.size(),
+        membership::resolver_options options{.founders = std::min(members.size(), most_founders_),
                                              .swim = {.contacts = members}};
         if (operators_.is_upgraded(node.name())) {
             options.stop_after = seconds(40);
@@ -177,9 +217,10 @@ private:
             self.is_working = true;
             self.number = self.admitted.at(own_name);
         }
+        if (e.has_yielded && !cluster_.allows_rivals) report(own_name + " yields without a rival");
         if (e.what == event_kind::must_stop) self.is_working = false;
         if (e.what == event_kind::must_stop && !self.is_asked_to_stop) {
-            if (is_graceful_)
+            if (is_graceful_ && !e.has_yielded)
                 report(own_name + " is stopped by others" + cluster_.describe_nodes());
             world_.at(id).after(std::chrono::milliseconds(100), [this, id] { world_.crash(id); });
         }
@@ -210,6 +251,7 @@ private:
 
     [[nodiscard]] bool is_whole() {
         return operators_.unfinished().empty() && cluster_.is_settled() &&
+               cluster_.count_clusters() == 1 &&
                cluster_.active().size() == operators_.members().size();
     }
 
@@ -220,6 +262,7 @@ private:
     bool spares_last_ = uniform_below(random_, 3) != 0;
     // In percent. With a lease, 20% can stop a node without any action, because each member must respond.
     std::uint32_t most_loss_ = is_graceful_ && strategy_ == strategy_kind::lease ? 10 : 20;
+    std::size_t most_founders_ = SIZE_MAX;
     seconds outage_{0};
     std::map<trace::node_id, process> processes_;
     resolver_cluster cluster_;

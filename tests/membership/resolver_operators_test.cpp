@@ -6,10 +6,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 
 #include <coterie/sim/fault_kind.hpp>
 
+#include "membership/resolver_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/scenarios/seeds.hpp"
 
@@ -20,18 +23,26 @@ void run_operators(std::uint64_t count) {
     using kind = sim::fault_kind;
     std::map<kind, std::uint64_t> completed;
     std::size_t takeovers = 0;
+    std::size_t yields = 0;
+    std::set<std::pair<strategy_kind, bool>> kinds_with_yield;
     for (std::uint64_t run_seed = first_seed(); run_seed < first_seed() + count; ++run_seed) {
         operated_resolvers cluster(run_seed);
         const std::string problems = cluster.run();
         INFO("seed " << run_seed << ": " << problems);
         CHECK(problems.empty());
         takeovers += cluster.takeovers();
+        if (cluster.has_yielded()) {
+            ++yields;
+            kinds_with_yield.emplace(cluster.strategy(), cluster.is_graceful());
+        }
         for (const kind action :
              {kind::stop, kind::leave, kind::upgrade, kind::downgrade, kind::disk_empty,
               kind::disk_revert, kind::replace, kind::scale_up, kind::scale_down})
             completed[action] += cluster.completed(action);
     }
     CHECK(takeovers > count);
+    CHECK(yields > count / 2);
+    CHECK(kinds_with_yield.size() == 2 * strategy_names.size());
     for (const auto& action : completed) {
         CAPTURE(action.first);
         CHECK(action.second > 0);

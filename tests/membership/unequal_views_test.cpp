@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// What can happen where the two sides of a split know different things. The table is that of docs/split-brain.md.
+// What can happen where the two sides of a split know different things.
 
 #include <coterie/membership/split_brain.hpp>
 

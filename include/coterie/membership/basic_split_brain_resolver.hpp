@@ -110,6 +110,9 @@ private:
             confirming;  // those of them that have the same epoch, and have accepted no change
         std::map<std::string, roster_member> joiners;
         bool has_unfinished_change = false;
+        std::map<std::string, detail::rank> rivals;  // nodes of clusters that outrank this one
+        membership::roster rival;                    // the highest roster of another cluster
+        bool is_rival_younger = false;
     };
     /// The state of Paxos for the next epoch.
     struct agreement {
@@ -118,6 +121,7 @@ private:
         steady_time busy_until =
             steady_time::min();  // the attempt that has the promise may take so long
         std::optional<coterie::detail::paxos_round<membership::roster>> own;
+        std::uint64_t rounds_outranked = 0;  // in a row, by a surviving side of another cluster
     };
     /// The progress of this node's leave.
     struct departure {
@@ -133,8 +137,10 @@ private:
     [[nodiscard]] bool has_roster() const noexcept { return roster_.epoch != 0; }
     void stop_if_late(steady_time now, output& out);
     void stop(resolver_state reason, steady_time now, output& out);
-    void tell_to_stop(output& out);
+    void tell_to_stop(output& out, bool has_yielded = false);
     void send(const std::string& to, roster_message m, output& out);
+    void send_roster(const std::string& to, const membership::roster& value, steady_time now,
+                     output& out);
     void dispatch(const std::string& from, const roster_message& m, steady_time now, output& out);
     void finish_call(steady_time now, output& out);
 
@@ -146,6 +152,9 @@ private:
     void repeat_requests(steady_time now, output& out);
     void take_presence(const std::string& from, const roster_message& m, output& out);
     void end_round(steady_time now, output& out);
+    void take_rival(const std::string& from, const roster_message& m, output& out);
+    void take_age(const roster_message& m, steady_time now);
+    [[nodiscard]] bool is_outranked();
 
     // The lease of `lease_majority`.
     [[nodiscard]] nanoseconds time_to_hold_lease() const noexcept;
@@ -170,8 +179,6 @@ private:
 
     // Leaving.
     void take_withdrawal(const roster_member& joiner, steady_time now);
-    [[nodiscard]] membership::roster roster_without_self() const;
-    [[nodiscard]] bool may_leave(const detail::name_set& side, steady_time now);
     void continue_leave(const std::string& from, const roster_message& m, steady_time now,
                         output& out);
 
@@ -188,6 +195,7 @@ private:
     std::vector<roster_message> to_self_;
 
     membership::roster roster_;
+    steady_time founded_at_ = steady_time::max();
     agreement next_;
     std::map<std::string, steady_time> stopped_by_;  // for each member that is down
     steady_time may_found_at_ = steady_time::min();  // a cluster was in sight until recently

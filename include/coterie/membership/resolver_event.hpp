@@ -76,6 +76,8 @@ struct resolver_event {
     lease_request lease{};
     swim_event gossip{};
     // NOLINTEND(readability-redundant-member-init)
+    /// With `must_stop`: two clusters were active, and that of this node has ended in favour of the other.
+    bool has_yielded = false;
 
     friend bool operator==(const resolver_event&, const resolver_event&) = default;
 };

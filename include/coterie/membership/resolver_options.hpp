@@ -17,7 +17,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::membership {
 /// The size of a new cluster, the roles of this node, and the times of a `split_brain_resolver`.
 struct resolver_options {
     /// How many nodes must meet to found a cluster; required. Give the size of the cluster. If so many nodes start
-    /// while they are cut off from a running cluster, they found a second one.
+    /// while they are cut off from a running cluster, they found a second one. One of the two stops after the heal.
     std::size_t founders = 0;
     /// A bit for each role of this node, for the `role` of a strategy.
     std::uint64_t roles = 0;

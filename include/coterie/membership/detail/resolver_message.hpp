@@ -31,7 +31,7 @@ enum class roster_kind : std::uint8_t {
     promise,   // `number`; the ballot and the `value` that the sender has `accepted`
     accept,    // `number`, `value`
     accepted,  // `number`
-    chosen,    // `value`
+    chosen,    // `value`; in `round`, the age of the cluster in seconds, or 0 if it is unknown
 };
 
 [[nodiscard]] constexpr const char* describe(roster_kind kind) noexcept {
@@ -62,6 +62,11 @@ struct roster_message {
 
     friend bool operator==(const roster_message&, const roster_message&) = default;
 };
+
+using rank = std::pair<std::uint64_t, std::uint64_t>;
+
+/// Orders the clusters of rosters and messages. The rank of a cluster only grows.
+[[nodiscard]] constexpr rank rank_of(const auto& x) noexcept { return {x.epoch, x.cluster}; }
 
 struct resolver_message {
     std::variant<swim_message, roster_message> body;

@@ -4,6 +4,7 @@
 // How `split_brain_resolver` takes its calls, passes them on to SWIM, and stops.
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -47,15 +48,13 @@ inline expected<void, swim_errc> split_brain_resolver::receive(const std::string
                                                                const message& m, steady_time now,
                                                                output& out) {
     stop_if_late(now, out);
-    if (const auto* const body = std::get_if<swim_message>(&m.body)) {
-        const auto result = swim_.receive(from, *body, now, swim_out_);
-        finish_call(now, out);
-        return result;
-    }
+    expected<void, swim_errc> result;
+    if (const auto* const body = std::get_if<swim_message>(&m.body))
+        result = swim_.receive(from, *body, now, swim_out_);
     if (const auto* const body = std::get_if<roster_message>(&m.body))
         dispatch(from, *body, now, out);
     finish_call(now, out);
-    return {};
+    return result;
 }
 
 inline void split_brain_resolver::tick(steady_time now, output& out) {
@@ -130,9 +129,10 @@ inline void split_brain_resolver::stop(resolver_state reason, steady_time now, o
     swim_.leave(now, swim_out_);
 }
 
-inline void split_brain_resolver::tell_to_stop(output& out) {
+inline void split_brain_resolver::tell_to_stop(output& out, bool has_yielded) {
     if (!std::exchange(has_told_to_stop_, true))
-        out.events.push_back(event{.what = resolver_event_kind::must_stop});
+        out.events.push_back(
+            event{.what = resolver_event_kind::must_stop, .has_yielded = has_yielded});
 }
 
 inline void split_brain_resolver::send(const std::string& to, roster_message m, output& out) {
@@ -145,6 +145,15 @@ inline void split_brain_resolver::send(const std::string& to, roster_message m, 
     }
 }
 
+inline void split_brain_resolver::send_roster(const std::string& to,
+                                              const membership::roster& value, steady_time now,
+                                              output& out) {
+    const auto age = (now - std::min(now, founded_at_)) / std::chrono::seconds(1);
+    send(to,
+         {.kind = roster_kind::chosen, .round = static_cast<std::uint64_t>(age), .value = value},
+         out);
+}
+
 inline void split_brain_resolver::dispatch(const std::string& from, const roster_message& m,
                                            steady_time now, output& out) {
     if (is_stopped()) return;
@@ -154,7 +163,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
         case roster_kind::roll_call:
             if (const auto* const joiner = m.value.find(from)) take_withdrawal(*joiner, now);
             if (m.epoch < roster_.epoch && (is_same_cluster || m.epoch == 0))
-                send(from, {.kind = roster_kind::chosen, .value = roster_}, out);
+                send_roster(from, roster_, now, out);
             send(from,
                  {.kind = roster_kind::present,
                   .round = m.round,
@@ -173,7 +182,10 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
         case roster_kind::accepted:
             if (is_same_epoch) count_vote(from, m, now, out);
             break;
-        case roster_kind::chosen: learn(m.value, now, out); break;
+        case roster_kind::chosen:
+            learn(m.value, now, out);
+            take_age(m, now);
+            break;
     }
     if (state_ == resolver_state::leaving) continue_leave(from, m, now, out);
 }

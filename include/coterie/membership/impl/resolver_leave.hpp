@@ -50,16 +50,6 @@ inline void split_brain_resolver::take_withdrawal(const roster_member& joiner, s
     if (!has_roster() && next_.vote.accepted.round == 0) next_.own.reset();
 }
 
-inline roster split_brain_resolver::roster_without_self() const {
-    membership::roster rest = roster_;
-    std::erase_if(rest.members, [&](const roster_member& m) { return m.name == self_.name; });
-    return rest;
-}
-
-inline bool split_brain_resolver::may_leave(const detail::name_set& side, steady_time now) {
-    return is_quorum(side, now) && rule_.survives(roster_without_self(), side);
-}
-
 inline void split_brain_resolver::continue_leave(const std::string& from, const roster_message& m,
                                                  steady_time now, output& out) {
     const bool is_response = m.kind == roster_kind::present;
@@ -72,10 +62,13 @@ inline void split_brain_resolver::continue_leave(const std::string& from, const 
     }
     const membership::roster& newest = leave_.chosen.has_value() ? *leave_.chosen : roster_;
     if (is_response && m.epoch < newest.epoch && from != self_.name)
-        send(from, {.kind = roster_kind::chosen, .value = newest}, out);
+        send_roster(from, newest, now, out);
     if (!leave_.chosen.has_value()) {
         const bool is_busy = next_.own.has_value() || now < next_.busy_until;
-        if (!is_busy && may_leave(this_round_.confirming, now)) propose(roster_without_self(), out);
+        if (is_busy || !is_quorum(this_round_.confirming, now)) return;
+        membership::roster rest = roster_;
+        std::erase_if(rest.members, [&](const roster_member& r) { return r.name == self_.name; });
+        if (rule_.survives(rest, this_round_.confirming)) propose(rest, out);
     } else if (m.cluster == newest.cluster) {
         if (m.epoch == newest.epoch) leave_.adopters.insert(from);
         if (m.epoch > newest.epoch || rule_.survives(newest, leave_.adopters))

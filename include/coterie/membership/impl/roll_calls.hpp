@@ -20,6 +20,7 @@
 #include <coterie/core/random.hpp>
 #include <coterie/membership/basic_split_brain_resolver.hpp>
 #include <coterie/membership/cluster_view.hpp>
+#include <coterie/membership/detail/resolver_message.hpp>
 #include <coterie/membership/detail/side_rule.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/member_state.hpp>
@@ -85,14 +86,14 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     if (m.round != round_ || m.value.members.size() != 1) return;
     const roster_member& sender = m.value.members.front();
     if (sender.name != from) return;
+    // Even a member of the roster is lost to this cluster if another one has admitted it first.
+    if (m.epoch != 0 && m.cluster != roster_.cluster) return take_rival(from, m, out);
     const bool is_same_epoch = m.cluster == roster_.cluster && m.epoch == roster_.epoch;
     if (is_same_epoch) next_.highest_round = std::max(next_.highest_round, m.number.round);
     if (roster_.find(sender) == nullptr) {
         if (m.epoch == 0 && find_process(sender).has_value()) this_round_.joiners[from] = sender;
         return;
     }
-    // A member that another cluster has admitted first is lost to this one.
-    if (m.epoch != 0 && m.cluster != roster_.cluster) return;
     this_round_.present.insert(from);
     if (!is_same_epoch) return;
     if (m.accepted.round != 0) {
@@ -110,8 +111,39 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     out.events.push_back(event{.what = resolver_event_kind::activated});
 }
 
+// A cluster yields to one of a higher rank by choosing an empty roster. That choice ends the epoch whose rank was
+// compared, so two clusters never yield to each other.
+inline void split_brain_resolver::take_rival(const std::string& from, const roster_message& m,
+                                             output& out) {
+    if (!has_roster() || detail::rank_of(m) < detail::rank_of(roster_)) return;
+    // A roll call without an epoch asks for the roster.
+    if (m.accepted.round == 0 && this_round_.rivals.emplace(from, detail::rank_of(m)).second)
+        out.messages.push_back({.to = from, .message = {roster_message{}}});
+}
+
+inline void split_brain_resolver::take_age(const roster_message& m, steady_time now) {
+    if (!has_roster()) return;
+    const nanoseconds age = std::chrono::seconds(std::min<std::uint64_t>(m.round, INT32_MAX));
+    if (m.value.cluster == roster_.cluster) {
+        founded_at_ = std::min(founded_at_, now - age);
+    } else if (detail::rank_of(m.value) > detail::rank_of(this_round_.rival)) {
+        this_round_.rival = m.value;
+        // The extra quarter covers the rates of the clocks. Otherwise each could take itself for the older one.
+        this_round_.is_rival_younger = m.round != 0 && founded_at_ < now - age - age / 4;
+    }
+}
+
+inline bool split_brain_resolver::is_outranked() {
+    detail::name_set side;
+    for (const auto& [name, rank] : last_round_.rivals) {
+        if (rank == detail::rank_of(last_round_.rival)) side.insert(name);
+    }
+    return !side.empty() && rule_.survives(last_round_.rival, side);
+}
+
 inline void split_brain_resolver::end_round(steady_time now, output& out) {
     last_round_ = std::move(this_round_);
+    next_.rounds_outranked = is_outranked() ? next_.rounds_outranked + 1 : 0;
     // A view that never becomes stable needs no `down_all` here, because the decision rests on the roll call.
     if (waiting_.take(now) != split_step::wait) {
         may_remove_ = true;

@@ -91,9 +91,8 @@ inline void split_brain_resolver::count_vote(const std::string& from, const rost
         own.begin_phase_2();
         return ask_for_votes(out);
     }
-    const roster_message chosen{.kind = roster_kind::chosen, .value = own.value()};
+    for (const std::string& name : candidates()) send_roster(name, own.value(), now, out);
     next_.own.reset();
-    for (const std::string& name : candidates()) send(name, chosen, out);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::membership

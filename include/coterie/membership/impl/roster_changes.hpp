@@ -82,6 +82,10 @@ inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
     }
     if (!is_quorum(side, now)) return;
     membership::roster wanted = wanted_roster(now);
+    // An older cluster raises its epoch until the other one yields.
+    if (next_.rounds_outranked > 0 && last_round_.is_rival_younger) return propose(wanted, out);
+    // Right after a heal, the other cluster may be about to stop. Three responses span a whole round.
+    if (next_.rounds_outranked >= 3) return propose({.cluster = roster_.cluster}, out);
     // Nodes that have accepted a change confirm nobody until the next epoch, even if its proposer has crashed.
     if (wanted != roster_ || last_round_.has_unfinished_change) propose(std::move(wanted), out);
 }
@@ -102,6 +106,7 @@ inline void split_brain_resolver::learn(const membership::roster& chosen, steady
     } else if (state_ == resolver_state::leaving && has_roster()) {
         if (!leave_.chosen.has_value()) leave_.chosen = chosen;
     } else if (own != nullptr || has_roster()) {
+        tell_to_stop(out, /*has_yielded=*/chosen.members.empty());
         const bool has_asked = state_ == resolver_state::leaving;
         stop(has_asked ? resolver_state::left : resolver_state::removed, now, out);
     } else {
@@ -123,7 +128,7 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
         stopped_by_.erase(m.name);
         remove_from_swim(m, now);
         // A member that leaves waits for this acknowledgement.
-        if (!m.is_down) send(m.name, {.kind = roster_kind::chosen, .value = roster_}, out);
+        if (!m.is_down) send_roster(m.name, roster_, now, out);
     }
     event admitted{.what = resolver_event_kind::admitted};
     for (const roster_member& m : roster_.members) {
