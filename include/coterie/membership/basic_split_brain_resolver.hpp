@@ -128,6 +128,7 @@ private:
         steady_time began;
         std::optional<membership::roster> chosen;  // the first roster without this node
         detail::name_set adopters;                 // of that roster
+        membership::roster in_sight;               // of a cluster that may admit this node
     };
 
     static constexpr std::chrono::milliseconds time_to_withdraw{400};

@@ -43,6 +43,8 @@ inline detail::name_set split_brain_resolver::candidates() const {
     // A founding that was accepted needs its founders to finish, also those that have withdrawn since.
     if (!has_roster()) {
         for (const roster_member& m : next_.vote.value.members) names.insert(m.name);
+        // A withdrawal must also reach the members that SWIM has not reported yet.
+        for (const roster_member& m : leave_.in_sight.members) names.insert(m.name);
     }
     return names;
 }

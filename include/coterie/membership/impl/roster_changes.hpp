@@ -114,6 +114,7 @@ inline void split_brain_resolver::learn(const membership::roster& chosen, steady
         // would choose its dead members again.
         may_found_at_ = saturating_add(now, self_.stop_after);
         next_ = {};
+        if (state_ == resolver_state::leaving) leave_.in_sight = chosen;
     }
 }
 
