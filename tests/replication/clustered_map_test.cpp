@@ -52,6 +52,27 @@ void start_stalled(clustered_world& c, const std::string& name) {
     c[name].map().call([](auto& map, auto, auto&) { map.pause_copying(true); });
 }
 
+/// Writes all keys, and moves them to another ring.
+void move_keys(clustered_world& c, const clustered_world::names& next) {
+    c.write_all("a");
+    for (const std::string& name : next) c.start(name);
+    REQUIRE(c.change("a", next).has_value());
+    c.world.run_for(seconds(5));
+}
+
+/// Checks that no read through one side of a partition succeeds, and that all find their keys after the heal.
+void check_waits(clustered_world& c, const clustered_world::names& side,
+                 const std::string& reason) {
+    c.isolate(side);
+    c.world.run_for(seconds(30));
+    for (const std::string& name : side) CHECK(c.read_all(name) == 0);
+    CHECK(c.why_not_ready("a") == "names ring: " + reason);
+    c.world.heal();
+    c.world.run_for(seconds(10));
+    CHECK(c.read_all("a") == all_keys);
+    CHECK(c.stale_reads == 0);
+}
+
 }  // namespace
 
 TEST_CASE("recipe: adding nodes under load loses nothing", "[clustered_map]") {
@@ -229,6 +250,71 @@ TEST_CASE("a founder with a new disk does not serve by the first ring", "[cluste
     CHECK(c["a"].view() == c["b"].view());
     CHECK(c.read_all("a") == all_keys);
     CHECK(c.stale_reads == 0);
+}
+
+TEST_CASE("empty founders wait for a contact, also if only one names it", "[clustered_map]") {
+    const bool do_all_name_it = GENERATE(true, false);
+    clustered_world c(three_founders, 3, test::seed());
+    move_keys(c, {"d", "e", "f"});
+    c.isolate(three_founders);
+    c.options.members.contacts = {"d", "e", "f"};
+    for (const std::string& name : three_founders) {
+        c.wipe(name);
+        c.start(name);
+        if (!do_all_name_it) c.options = {};
+    }
+    check_waits(c, three_founders, "waits for the view of d");
+}
+
+TEST_CASE("an empty majority of the first ring waits for its last node", "[clustered_map]") {
+    clustered_world c(five_nodes, 3, test::seed());
+    move_keys(c, {"e", "f", "g"});
+    const clustered_world::names returned{"a", "b", "c", "d"};
+    c.isolate(returned);
+    for (const std::string& name : returned) {
+        c.wipe(name);
+        c.start(name);
+    }
+    check_waits(c, returned, "waits for the view and the vote of e");
+}
+
+TEST_CASE("a founder with an old disk does not confirm the ring to empty ones", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.crash("c");
+    move_keys(c, {"d", "e", "f"});
+    c.isolate(three_founders);
+    c.options.members.contacts = {"d"};
+    for (const char* name : {"a", "b"}) c.wipe(name);
+    for (const std::string& name : three_founders) c.start(name);
+    check_waits(c, three_founders, "waits for the view of d");
+}
+
+TEST_CASE("recipe: a first start goes on without a silent contact", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed(), {.members = {.contacts = {"x"}}});
+    CHECK(c.read_all("a") == 0);
+    SECTION("it starts empty") { c.start("x"); }
+    SECTION("it runs no map") { c.start_without_map("x"); }
+    SECTION("its loss is accepted") {
+        for (const std::string& name : three_founders) c[name].accept_loss("x");
+    }
+    SECTION("the cluster is declared new") {
+        c.options.map.copies.is_new_cluster = true;
+        for (const std::string& name : three_founders) c.start(name);
+    }
+    c.world.run_for(minutes(2));
+    c.write_all("a");
+    CHECK(c.read_all("b") == all_keys);
+}
+
+TEST_CASE("a node with a new disk needs no dead contact if others have theirs", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    c.write_all("a");
+    c.options.members.contacts = {"x"};
+    c.wipe("b");
+    c.start("b");
+    c.world.run_for(seconds(5));
+    CHECK(c.why_not_ready("b").empty());
+    CHECK(c.store_of("b").keys == all_keys);
 }
 
 TEST_CASE("recipe: a cluster of one node needs is_new_cluster once", "[clustered_map]") {

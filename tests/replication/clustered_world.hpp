@@ -20,6 +20,8 @@
 #include <coterie/membership/resolver_options.hpp>
 #include <coterie/membership/split_brain.hpp>
 #include <coterie/membership/split_brain_resolver.hpp>
+#include <coterie/membership/swim.hpp>
+#include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/basic_replica.hpp>
@@ -70,6 +72,22 @@ public:
             world.restart(*known);
         else
             net_.add(name, [this](host& node) { run_node(node); });
+    }
+    /// Starts a node that runs SWIM and no map.
+    void start_without_map(const std::string& name) {
+        net_.add(name, [](host& node) {
+            const membership::swim_identity self{.name = node.name(), .address = node.address()};
+            REQUIRE(node.add("members", membership::swim(self)).has_value());
+        });
+    }
+    /// Returns what a node lacks to be ready, or an empty text.
+    std::string why_not_ready(const std::string& name) {
+        std::string reason = "no result";
+        world.program<sim::host>(id(name))->wait_until_ready(
+            std::chrono::seconds(1),
+            [&](const auto& result) { reason = result.has_value() ? "" : result.error().reason; });
+        world.run_for(std::chrono::seconds(2));
+        return reason;
     }
     void crash(const std::string& name) {
         running_.erase(name);

@@ -4,6 +4,7 @@
 // A clustered map under the actions of an operator, who follows docs/clustered-map.md.
 //
 // Each operation writes a new key to two disks, and reads an earlier one. No read may miss an acknowledged write.
+// In each fourth seed the cluster has moved away from its first ring, whose nodes return with empty disks.
 
 #include <algorithm>
 #include <chrono>
@@ -58,10 +59,17 @@ public:
         steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
             stop(run_.program<sim::host>(n.id()), is_leaving, std::move(done));
         };
+        if (run_.world.seed() % 4 == 2) founders_ = {"f1", "f2", "f3"};
         run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
+        for (const std::string& name : founders_)
+            founder_ids_.push_back(
+                run_.add_host(name, [this](host& node) { start(static_cast<sim::host&>(node)); }));
         run_.run_for(std::chrono::seconds(5));
-        run_.play(
-            [this](trace::node_id id, int number) { operate(run_.world.at(id).name(), number); });
+        if (!founders_.empty()) leave_first_ring();
+        run_.play([this](trace::node_id id, int number) {
+            operate(run_.world.at(id).name(), std::to_string(number));
+            if (!founders_.empty()) run_.world.after({}, [this, number] { use_founders(number); });
+        });
 
         found_ = 0;
         for (const std::string& key : acknowledged_)
@@ -101,7 +109,8 @@ private:
         auto store = replication::logged_store<std::string, text, sim::disk>::open(
             node.machine().disk(), "store");
         if (!store) return run_.world.crash(node.machine().id());
-        const auto added = cluster::add(node, "map", ring_of(run_.names), chosen);
+        const auto added =
+            cluster::add(node, "map", ring_of(founders_.empty() ? run_.names : founders_), chosen);
         if (!added) return run_.world.crash(node.machine().id());
         const auto wait_for_sync = [&node](callback<void()> then) {
             node.after(node.machine().disk().draw_sync_time(), std::move(then));
@@ -156,14 +165,47 @@ private:
         });
     }
 
-    void operate(const std::string& name, int number) {
+    void leave_first_ring() {
+        operate(founders_.front(), "first");
+        run_.run_for(std::chrono::seconds(1));
+        const cluster& through = nodes_.at(run_.names.front());
+        through.ring().change(
+            ring_of(run_.names), std::chrono::seconds(9),
+            [this](const auto& view) { run_.expect(view.has_value(), "the first ring stays"); });
+        run_.run_for(std::chrono::seconds(10));
+    }
+
+    /// Lets the founders return behind a partition, crashes one, or makes requests through one.
+    void use_founders(int number) {
+        sim::world& world = run_.world;
+        if (bernoulli(random_, 0.02)) return_founders();
+        const trace::node_id id =
+            founder_ids_[static_cast<std::size_t>(number) % founder_ids_.size()];
+        if (bernoulli(random_, 0.05)) world.restart(id);
+        world.on<sim::host>(
+            id, [&](host& node) { operate(node.name(), "f" + std::to_string(number)); });
+    }
+
+    void return_founders() {
+        sim::world& world = run_.world;
+        for (const trace::node_id id : founder_ids_) {
+            world.crash(id);
+            world.at(id).disk().wipe();
+            world.restart(id);
+        }
+        if (operator_runs::is_healthy(world.seed())) return;
+        world.partition({founder_ids_});
+        world.after(std::chrono::seconds(uniform_between(random_, 1, 8)),
+                    [&world] { world.heal(); });
+    }
+
+    void operate(const std::string& name, const std::string& key) {
         if (!nodes_.contains(name)) return;
         const cluster& through = nodes_.at(name);
         if (!acknowledged_.empty()) {
             read(through, acknowledged_.back());
             read(through, any_of(acknowledged_));
         }
-        const std::string key = std::to_string(number);
         through.map().write(key, key, {.dw = 2}, std::chrono::seconds(1),
                             [this, key](const auto& result) {
                                 if (result) acknowledged_.push_back(key);
@@ -182,6 +224,8 @@ private:
     sim::trial& run_;
     std::set<std::uint64_t> leaving_boots_;
     rng random_;
+    std::vector<std::string> founders_;  // empty if the operator's nodes are the first ring
+    std::vector<trace::node_id> founder_ids_;
     std::map<std::string, cluster> nodes_;
     std::set<std::string> restored_;
     std::vector<std::string> acknowledged_;

@@ -37,3 +37,7 @@ TEST_CASE("drawn actions find the mutants of the replicator's life cycle", "[slo
 TEST_CASE("drawn actions find a map that is ready while it lacks keys", "[slow]") {
     CHECK(is_found<test::operated_map>("ready_with_blocked_keys", "a procedure does not end", 177));
 }
+
+TEST_CASE("drawn actions find empty founders that serve by the first ring", "[slow]") {
+    CHECK(is_found<test::operated_map>("contacts_not_awaited", "a read misses", 2));
+}

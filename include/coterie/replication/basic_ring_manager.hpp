@@ -104,7 +104,9 @@ public:
     /// them on disk.
     void report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges, bool is_ready,
                 steady_time now);
-    /// Stops waiting for the vote of a dead node, while this node recovers from a lost disk.
+    /// Names the nodes outside the first ring that may have a later view. Nodes without records wait for them.
+    void set_contacts(std::set<std::string> names);
+    /// Stops waiting for a dead node or contact, while this node recovers from a lost disk.
     void accept_loss(const std::string& node, output& out);
 
     /// Takes the boot number, so that no two starts use the same ballot.
@@ -154,7 +156,7 @@ private:
     void on_request(const std::string& from, const message& m, steady_time now, output& out);
     void on_response(const std::string& from, const message& m, steady_time now, output& out);
     void ask_for_votes(output& out);
-    void on_recovered_vote(const std::string& from, const detail::ring_vote& vote, output& out);
+    void on_recovered_vote(const std::string& from, const message& m, output& out);
     void end_recovery_if_possible(output& out);
 
     static constexpr std::size_t max_met = 8;
@@ -176,6 +178,9 @@ private:
     bool is_confirmed_;
     bool has_heard_ = false;  // from another node of the cluster
     std::set<std::string> recovered_from_;
+    std::set<std::string> witnesses_;  // those of them that have not lost their own votes
+    std::set<std::string> heard_;      // before the first record
+    std::set<std::string> silent_contacts_;
 
     detail::optional_view proposal_;
     std::vector<node_progress> missing_;  // new nodes of the proposal

@@ -12,14 +12,15 @@
 //
 // Use `replicated_map` alone if something else distributes the views.
 
-#include <array>
-#include <charconv>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
@@ -104,19 +105,20 @@ public:
 
     /// Returns a name for a further protocol that only nodes of this cluster may share: the prefix and the cluster's id.
     [[nodiscard]] std::string protocol_name(std::string_view prefix) const {
-        std::array<char, id_digits> digits{};
-        const std::uint64_t id = ring_->protocol().cluster();
-        const char* const end = std::to_chars(digits.data(), digits.data() + id_digits, id, 16).ptr;
-        const std::string_view hex(digits.data(), end);
-        return (std::string(prefix) + ' ').append(id_digits - hex.size(), '0').append(hex);
+        std::string name = std::string(prefix) + ' ';
+        for (std::size_t digit = id_digits; digit-- > 0;)
+            name += "0123456789abcdef"[(ring_->protocol().cluster() >> (4 * digit)) & 15];
+        return name;
     }
 
 private:
     static constexpr std::size_t id_digits = 16;
     static constexpr std::chrono::milliseconds report_interval{200};
+    static constexpr auto patient_polls = std::chrono::seconds(10) / report_interval;
 
     explicit clustered_map(host& node) : node_(&node) {}
-    expected<void, host_error> follow_members(membership::swim_options options);
+    void watch_contacts(const std::vector<std::string>& listed,
+                        std::map<std::string, int> polls_alive = {}) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -149,27 +151,37 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
     if (!map.has_value()) return unexpected(map.error());
     cluster.map_ = *map;
-    if (auto added = cluster.follow_members(options.members); !added.has_value())
-        return unexpected(std::move(added).error());
+
+    membership::swim_options gossip = options.members;
+    for (const placement::node& n : cluster.view().now().nodes()) gossip.contacts.push_back(n.name);
+    const auto on_verdict = [cluster](const std::string& peer, membership::member_state state) {
+        cluster.map_->call(
+            [&](map_type& m, steady_time now, auto&) { m.set_reachable(peer, is_up(state), now); });
+    };
+    const auto members = detail::watch_members(node, std::move(gossip), on_verdict);
+    if (!members.has_value()) return unexpected(members.error());
+    cluster.members_ = *members;
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
+    cluster.watch_contacts(options.members.contacts);
     // A call would start the map before the program has connected its store.
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
     return cluster;
 }
 
-/// Subscribes to the verdicts of the host's SWIM, and adds one if there is none.
+/// Repeats itself until the view is confirmed. A contact that keeps responding only to SWIM does not run this map.
 template <class Key, replicated_value Value>
-expected<void, host_error> clustered_map<Key, Value>::follow_members(
-    membership::swim_options options) {
-    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-    const auto on_verdict = [map = map_](const std::string& name, membership::member_state state) {
-        map->call(
-            [&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up(state), now); });
-    };
-    const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
-    if (!members.has_value()) return unexpected(members.error());
-    members_ = *members;
-    return {};
+void clustered_map<Key, Value>::watch_contacts(const std::vector<std::string>& listed,
+                                               std::map<std::string, int> polls_alive) const {
+    if (ring_->protocol().is_confirmed()) return;
+    std::set<std::string> awaited(listed.begin(), listed.end());
+    for (const membership::member member : members()) {
+        const std::string name(member.name());
+        int& polls = polls_alive[name];
+        polls = member.state() == membership::member_state::alive ? polls + 1 : 0;
+        if (polls > patient_polls) awaited.erase(name);
+    }
+    ring_->call([&](ring_manager& r, steady_time, auto&) { r.set_contacts(awaited); });
+    node_->after(report_interval, [=, *this] { watch_contacts(listed, polls_alive); });
 }
 
 template <class Key, replicated_value Value>

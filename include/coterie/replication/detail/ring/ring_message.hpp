@@ -61,7 +61,7 @@ enum class ring_message_kind : std::uint8_t {
     accept,     // phase 2, with the ballot in `vote.promised` and the view in `vote.value`
     accepted,   // the acceptor's ballots after it
     ask_vote,   // from a node that has lost its own vote
-    tell_vote,  // the response to that
+    tell_vote,  // the response to that; `ranges` is 1 if the sender has lost its vote too
 };
 
 struct ring_message {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -46,8 +47,9 @@ inline auto ring_manager::on_paxos(const std::string& from, const message& m, st
     highest_round_ = std::max(highest_round_, m.vote.promised.round);
     if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
     if (m.kind == kind::promise || m.kind == kind::accepted) on_response(from, m, now, out);
-    if (m.kind == kind::ask_vote) send(from, kind::tell_vote, vote_, out);
-    if (m.kind == kind::tell_vote) on_recovered_vote(from, m.vote, out);
+    if (m.kind == kind::ask_vote)
+        send(from, silent_contacts_.empty() ? kind::tell_vote : kind::status, vote_, out);
+    if (m.kind == kind::tell_vote) on_recovered_vote(from, m, out);
     return {};
 }
 
@@ -190,30 +192,45 @@ inline void ring_manager::on_request(const std::string& from, const message& m, 
 
 // A node with a new disk may have voted for the next view. If that view was chosen, a majority has accepted it. So the
 // node asks so many other acceptors that one of them is in that majority, and takes their votes for its own.
+//
+// Empty acceptors prove nothing: a, b and c may have returned after the ring has moved to d, e and f. Without enough
+// witnesses, the first view needs the votes of all its nodes. Each withholds its vote while one of its contacts is silent.
+
+inline void ring_manager::set_contacts(std::set<std::string> names) {
+    std::erase_if(names, [this](const auto& n) { return view_.has_node(n) || heard_.contains(n); });
+    if (last_token_ == 0) silent_contacts_ = std::move(names);
+}
 
 inline void ring_manager::ask_for_votes(output& out) {
     for (const placement::node& n : view_.now().nodes())
-        if (n.name != name_ && !recovered_from_.contains(n.name))
+        if (n.name != name_ && !(last_token_ == 0 ? witnesses_ : recovered_from_).contains(n.name))
             send(n.name, kind::ask_vote, {}, out);
+    for (const std::string& contact : silent_contacts_) send(contact, kind::ask_vote, {}, out);
     end_recovery_if_possible(out);
 }
 
-inline void ring_manager::on_recovered_vote(const std::string& from, const detail::ring_vote& vote,
+inline void ring_manager::on_recovered_vote(const std::string& from, const message& m,
                                             output& out) {
     if (!is_recovering_ || from == name_ || !rank_of(from).has_value()) return;
-    vote_.merge(vote);
+    vote_.merge(m.vote);
+    if (last_token_ == 0 && m.ranges == 0) witnesses_.insert(from);
     recovered_from_.insert(from);
     end_recovery_if_possible(out);
 }
 
 inline void ring_manager::accept_loss(const std::string& node, output& out) {
+    if (last_token_ == 0) heard_.insert(node);
+    silent_contacts_.erase(node);
     on_recovered_vote(node, {}, out);
 }
 
 inline void ring_manager::end_recovery_if_possible(output& out) {
     const std::size_t acceptors = view_.now().nodes().size();
     const std::size_t others = acceptors - (rank_of(name_).has_value() ? 1 : 0);
-    if (recovered_from_.size() < std::min(others, acceptors - majority() + 1)) return;
+    const std::size_t enough = acceptors - majority() + 1;
+    if (recovered_from_.size() < std::min(others, enough)) return;
+    const bool has_heard_all = recovered_from_.size() == others && silent_contacts_.empty();
+    if (last_token_ == 0 && witnesses_.size() < enough && !has_heard_all) return;
     // The only node of a first ring may have lost its disk after the ring has grown. Only another node can tell.
     if (!is_confirmed_ && !has_heard_ && others == 0) return;
     is_recovering_ = false;
@@ -223,6 +240,7 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
 inline std::string ring_manager::why_not_ready(steady_time /*since*/, steady_time /*now*/,
                                                output& /*out*/) const {
     if (!is_recovering_) return is_confirmed_ ? "" : "the view is not durable yet";
+    if (!silent_contacts_.empty()) return "waits for the view of " + *silent_contacts_.begin();
     for (const placement::node& n : view_.now().nodes())
         if (n.name != name_ && !recovered_from_.contains(n.name))
             return "waits for the view and the vote of " + n.name;

@@ -56,6 +56,7 @@ inline void ring_manager::start(steady_time now, output& out) {
 }
 
 inline void ring_manager::store(output& out) {
+    silent_contacts_.clear();
     record state{
         .cluster = cluster_, .view = view_, .is_recovering = is_recovering_, .vote = vote_};
     if (++last_token_ % records_per_snapshot == 0) out.snapshot = {last_token_, state};
@@ -96,6 +97,8 @@ inline auto ring_manager::receive(const address& from, const message& m, steady_
         return unexpected(error::other_cluster);
     }
     if (from != name_ && m.number == view_.number()) has_heard_ = true;
+    if (last_token_ == 0 && m.number == view_.number()) heard_.insert(from);
+    if (heard_.contains(from)) silent_contacts_.erase(from);
     if (m.kind == kind::view) {
         if (!m.vote.value.has_value()) return unexpected(error::invalid_view);
         if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
@@ -130,6 +133,7 @@ inline void ring_manager::send(const std::string& to, kind what, detail::ring_vo
         m.ranges = own->ranges;
         m.is_ready = own->stage == change_stage::ready;
     }
+    if (what == kind::tell_vote && is_recovering_) m.ranges = 1;
     // Only a vote needs the disk. A view was chosen by durable votes, and spreads also from a node whose disk is full.
     const bool is_vote = what == kind::promise || what == kind::accepted || what == kind::tell_vote;
     out.messages.push_back({.to = to, .message = std::move(m), .after = is_vote ? last_token_ : 0});
