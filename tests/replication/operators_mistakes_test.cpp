@@ -41,3 +41,8 @@ TEST_CASE("drawn actions find a map that is ready while it lacks keys", "[slow]"
 TEST_CASE("drawn actions find empty founders that serve by the first ring", "[slow]") {
     CHECK(is_found<test::operated_map>("contacts_not_awaited", "a read misses", 2));
 }
+
+TEST_CASE("drawn actions find a replacement that waits for the dead node", "[slow]") {
+    CHECK(
+        is_found<test::operated_map>("change_distrusts_replica", "a procedure does not end", 222));
+}

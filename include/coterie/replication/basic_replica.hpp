@@ -419,10 +419,6 @@ private:
     void on_looked_up(const task& t, store_result<Key, Value>& found, steady_time now, output& out);
     void on_fetch_refused(comparison& c, refusal why, steady_time now, output& out);
     void block(comparison& c, std::uint64_t token, steady_time now);
-    /// Whether a key that cannot be copied may hide acknowledged writes. While the ring changes, so may a complete range.
-    [[nodiscard]] bool may_lack_writes(std::uint64_t token) const noexcept {
-        return !ranges_.is_complete(token) || view_.next() != nullptr;
-    }
     void release_tokens();
     void end(comparison& c, bool is_good, steady_time now, output& out);
     void drop_ended() {

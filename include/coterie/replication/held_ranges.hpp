@@ -174,6 +174,11 @@ public:
         const held_range* const r = at(token);
         return r != nullptr && r->is_new;
     }
+    /// Whether a key that cannot be copied may hide acknowledged writes that this ring or the next one expects here.
+    [[nodiscard]] bool may_lack_writes(std::uint64_t token) const noexcept {
+        const held_range* const r = at(token);
+        return r == nullptr || !r->is_complete || r->is_new || r->is_shrinking;
+    }
     /// Whether other nodes have the range of a token too.
     [[nodiscard]] bool has_peers(std::uint64_t token) const noexcept {
         const held_range* const r = at(token);

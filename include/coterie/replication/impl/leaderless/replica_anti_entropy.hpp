@@ -146,7 +146,7 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
             case reconcile_news::missing_here:
                 for (const auto& x : e.items)
                     if ((c->tokens.empty() || c->tokens.back() != x.token) &&
-                        !blocked_.skip(x.token, may_lack_writes(x.token), now))
+                        !blocked_.skip(x.token, ranges_.may_lack_writes(x.token), now))
                         c->tokens.push_back(x.token);
                 break;
             case reconcile_news::missing_there: break;  // the other one finds out itself
@@ -287,7 +287,7 @@ void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusa
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
                                                 steady_time now) {
-    if (!blocked_.block(token, may_lack_writes(token), options_.compare_retry, now))
+    if (!blocked_.block(token, ranges_.may_lack_writes(token), options_.compare_retry, now))
         c.is_void = c.needs_pause = true;
 }
 
