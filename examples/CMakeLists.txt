@@ -110,6 +110,7 @@ endif()
 # These are for copying, so they are not installed. Most need the headers alone.
 set(grpc_retry_needs coterie::grpc greeter_proto)
 set(http_counter_needs coterie::asio coterie::httplib)
+set(quota_needs coterie::asio)
 set(replicator_needs coterie::asio)
 add_custom_target(quickstart)
 file(GLOB sources CONFIGURE_DEPENDS quickstart/*.cpp)

@@ -113,7 +113,9 @@ set(slow_files
     replication/replicated_map_world
     replication/replication_mistakes
     replication/replicator_operators
+    replication/replicator_quota
     replication/replicator_swarm
+    replication/replicator_sync
     replication/replicator_traffic
     replication/replicator_types
     replication/requests

@@ -262,6 +262,7 @@ TEST_CASE("new replicators do not make each other ready") {
     c.update(4, add_item(2), 2);
     CHECK(readiness(c.world, 3, minutes(3)) ==
           "value: waits for the state of n0, or for remove_peer");
+    CHECK_FALSE(c.status(3).is_caught_up);
     SECTION("a ready peer stands in for a dead contact") {
         c.world.crash(0);
         c.world.heal();
@@ -269,8 +270,9 @@ TEST_CASE("new replicators do not make each other ready") {
         CHECK(c.state(3).items.contains(1));
     }
     SECTION("the operator gives up on the contacts") {
-        c.at(3).remove_peer("n0");
-        c.at(3).remove_peer("n1");
+        for (const char* name : {"n0", "n1"}) c.at(3).remove_peer(name);
+        CHECK_ENDS(readiness(c.world, 3), "a node that n4 knows, or for remove_peer");
+        for (const char* name : {"n0", "n1"}) c.at(4).remove_peer(name);
         CHECK(readiness(c.world, 3) == "ready");
     }
 }

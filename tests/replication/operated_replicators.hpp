@@ -11,15 +11,18 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/fields.hpp>
 #include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/or_map.hpp>
@@ -27,6 +30,8 @@
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/membership/swim.hpp>
 #include <coterie/replication/follow_members.hpp>
+#include <coterie/sim/cluster_operator.hpp>
+#include <coterie/sim/disk.hpp>
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/host.hpp>
@@ -35,6 +40,7 @@
 #include <coterie/trace/node_id.hpp>
 
 #include "replication/operator_runs.hpp"
+#include "replication/quota_model.hpp"
 
 namespace coterie::test {
 
@@ -43,16 +49,21 @@ struct operated_value {
     crdt::or_set<int> items;
     crdt::pn_counter<> total;
     crdt::or_map<int, crdt::pn_counter<>> counts;
-    COTERIE_CRDT_FIELDS(updates, items, total, counts)
+    crdt::bounded_counter<> stock;
+    COTERIE_CRDT_FIELDS(updates, items, total, counts, stock)
 };
 
 class operated_replicators {
 public:
+    /// Counts over all runs, which show that the checks have had something to check.
+    static inline std::map<std::string, std::uint64_t> tally;
+
     static sim::test_options options(std::uint64_t seed) {
         sim::test_options chosen = operator_runs::options_of(seed);
         // In memory, a crash is the action `disk_empty`, of which the model hears.
         sim::fault_weights& weights = chosen.faults.weights;
         if (!is_durable(seed)) weights.disk_empty += std::exchange(weights.crash, 0U);
+        if (is_durable(seed) && seed % 4 == 0) weights.restore = 2;
         return chosen;
     }
 
@@ -67,12 +78,25 @@ public:
         steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
             stop(n.id(), is_leaving, std::move(done));
         };
+        // A restore gives each node a copy of the same directory.
+        steps.backup = [this](sim::node& n, const sim::step_done& done) {
+            backup_.emplace(n.disk()).crash();
+            done();
+        };
+        steps.restore = [this](sim::node& n, const sim::step_done& done) {
+            const auto profile = n.disk().profile();
+            n.disk() = backup_.value_or(n.disk());
+            n.disk().set_profile(profile);
+            done();
+        };
         run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
         run_.run_for(std::chrono::seconds(3));
         run_.play([this](trace::node_id id, int /*number*/) { update(id); });
         // SWIM tries only now and then to reach the members that it has given up.
         run_.run_for(std::chrono::minutes(1));
         run_.operators.for_each_host([this](host& node) { check(node); });
+        check_quota();
+        tally["restores"] += run_.operators.completed(sim::fault_kind::restore);
         return acknowledged_.size();
     }
 
@@ -121,15 +145,18 @@ private:
         };
         hold({}, replica.state());
         replica.on_change(hold);
+        quota_.note_start(node.name(), replica.state().stock);
+        replica.on_change([this, &node](const operated_value&, const operated_value& delta) {
+            quota_.note_stored(node.name(), delta.stock);
+        });
         follow_deployment(node, replica);
         check_readiness(node, model);
     }
 
     /// The operator tells each node of the new names, and of those that are gone for good.
     void follow_deployment(host& node, hosted<replicator>& replica) {
-        const auto& members = run_.operators.members();
         for (const auto& [name, model] : nodes_) {
-            if (std::ranges::count(members, name) == 0) {
+            if (!is_member(name)) {
                 replica.remove_peer(name);
             } else if (!has_swim() && std::ranges::count(run_.names, name) == 0) {
                 replica.add_peer(name);
@@ -160,7 +187,12 @@ private:
     /// The operator keeps one ready node, and waits for each started node before it takes the next one away.
     bool allows(const sim::fault& f) {
         using kind = sim::fault_kind;
-        if (f.kind == kind::scale_up || f.kind == kind::disk_copy) return true;
+        if (f.kind == kind::scale_up || f.kind == kind::disk_copy || f.kind == kind::backup)
+            return true;
+        if (f.kind == kind::restore) {
+            for (const std::string& name : run_.operators.members()) destroy(name);
+            return true;
+        }
         if (count_others(f.node, [](const auto& n) { return n.stays(); }) == 0) return false;
         node_model& model = nodes_[f.node];
         if (f.kind == kind::disk_empty || f.kind == kind::disk_revert || f.kind == kind::replace) {
@@ -182,6 +214,8 @@ private:
             if (count_others(name, keeps) == 0) destroyed_.insert(number);
         }
         nodes_[name].is_ready = false;
+        quota_.destroy(name);
+        ++lost_disks_;
     }
 
     void stop(trace::node_id id, bool is_leaving, callback<void(bool)> done) {
@@ -194,6 +228,12 @@ private:
             done(is_clean);
         };
         const std::chrono::seconds limit(5);
+        // Other crashes would rarely hit the few milliseconds of a handoff.
+        if (is_durable(seed_) && !operator_runs::is_healthy(seed_) && bernoulli(random_, 0.3)) {
+            const trace::node_id victim = run_.world.find(any_member()).value_or(id);
+            const std::chrono::microseconds delay(uniform_between(random_, 0, 20'000));
+            run_.world.after(delay, [this, victim] { run_.world.restart(victim); });
+        }
         if (is_leaving) return node.leave(limit, std::move(ended));
         // Programs of 0.3.0 tell SWIM themselves.
         if (has_swim() && bernoulli(random_, 0.5)) {
@@ -216,7 +256,10 @@ private:
             run_.expect(!must_survive(number) || count_others(node.name(), holds) > 0,
                         "a stop succeeds with the only replica: " + node.name());
         }
-        if (!is_durable(seed_) || model.is_retiring) model.held.clear();
+        if (!is_durable(seed_) || model.is_retiring) {
+            model.held.clear();
+            quota_.destroy(node.name());
+        }
         if (!is_durable(seed_)) model.is_ready = false;
     }
 
@@ -237,6 +280,7 @@ private:
             run_.expect(value.items.add(me, number) && count(value.total) &&
                             value.counts.update(me, number % keys, count),
                         "an update fails");
+            change_stock(value.stock, me, number);
         };
         nodes_[node.name()].made.insert(number);
         node.find<replicator>("value")->update(
@@ -244,6 +288,83 @@ private:
             [this, number](const auto& result) {
                 if (result) acknowledged_.insert(number);
             });
+        hosted<replicator>& replica = *node.find<replicator>("value");
+        if (bernoulli(random_, 0.2)) transfer(replica);
+        if (bernoulli(random_, 0.1)) read(replica);
+        if (bernoulli(random_, 0.03)) reclaim(replica, node.name());
+        for (const auto& [name, model] : nodes_)
+            if (!is_member(name) && bernoulli(random_, 0.05)) reclaim(replica, name);
+    }
+
+    [[nodiscard]] bool is_member(const std::string& name) const {
+        return std::ranges::count(run_.operators.members(), name) > 0;
+    }
+    std::string any_member() {
+        const auto& members = run_.operators.members();
+        return members[uniform_below(random_, members.size())];
+    }
+    static callback<void(call_result<void, crdt::crdt_errc>)> counting(const char* what) {
+        return [what](const auto& result) { tally[what] += result ? 1U : 0U; };
+    }
+
+    void change_stock(crdt::bounded_counter<>& stock, causality::replica_id me, int number) {
+        if (bernoulli(random_, 0.1) && stock.increment(me, 1000)) quota_.supplied[number] = 1000;
+        const std::uint64_t amount = stock.quota(me) / uniform_between(random_, 1U, 8U);
+        if (stock.decrement(me, amount)) quota_.spent[number] = amount;
+    }
+    void transfer(hosted<replicator>& replica) {
+        const auto give_half = [](operated_value& value, auto me, auto peer) {
+            return value.stock.transfer(me, peer, value.stock.quota(me) / 2);
+        };
+        replica.transfer_quota(any_member(), give_half, std::chrono::seconds(2),
+                               counting("transfers"));
+    }
+    static void reclaim(hosted<replicator>& replica, const std::string& name) {
+        replica.reclaim_quota(name, std::chrono::seconds(2), counting("reclaims"));
+    }
+
+    /// Unless a disk is lost meanwhile, three nodes had no more at the beginning than the read returns.
+    void read(hosted<replicator>& replica) {
+        const auto compare = [this, before = nodes_, members = run_.operators.members(),
+                              lost = lost_disks_](const operated_value& value) {
+            const auto is_included = [&](const std::string& name) {
+                return !before.contains(name) ||
+                       std::ranges::includes(value.updates, before.at(name).held);
+            };
+            if (lost == lost_disks_ && nodes_.size() == before.size())
+                run_.expect(std::ranges::count_if(members, is_included) >= 3, "a read is stale");
+        };
+        replica.read(compare, 3, std::chrono::seconds(2), counting("reads"));
+    }
+
+    /// After the operator has reclaimed the rest, the running nodes hold what the surviving updates leave.
+    void check_quota() {
+        const trace::node_id id = run_.world.find(any_member()).value_or(0);
+        hosted<replicator>& replica = *run_.program<sim::host>(id).find<replicator>("value");
+        const operated_value& value = replica.state();
+        const auto stranded = [&] {
+            const auto holders = replica.protocol().quota_holders(value.stock);
+            return !std::ranges::all_of(holders, &replication::quota_holder::is_usable);
+        };
+        if (lost_disks_ == 0) {
+            ++tally["runs without a lost disk"];
+            run_.expect(!stranded(), "quota is stranded although no disk was lost");
+        }
+        for (const auto& [name, model] : nodes_) reclaim(replica, name);
+        run_.run_for(std::chrono::seconds(5));
+        run_.expect(!stranded(), "quota cannot be reclaimed");
+        run_.expect(!quota_.is_overspent([this](int n) { return must_survive(n); }),
+                    "more is spent than the total");
+
+        const std::int64_t left = quota_.left_by([&](int n) { return value.updates.contains(n); });
+        run_.expect(std::cmp_equal(value.stock.value(), std::max<std::int64_t>(left, 0)),
+                    "the bounded counter is wrong");
+        std::uint64_t held = 0;
+        for (const auto& [holder, quota] : value.stock.quotas()) held += quota;
+        const bool is_exact = std::cmp_equal(held, left);
+        ++tally[is_exact ? "runs with exact quotas" : "runs in which a lost change has returned"];
+        // A claim cannot know of a change that every disk had lost. Otherwise not even an unspent unit may exist twice.
+        run_.expect(is_exact || quota_.has_lost_change(value.stock), "quota exists twice");
     }
 
     void check(const host& node) {
@@ -279,6 +400,9 @@ private:
     std::set<int> acknowledged_;
     std::set<int> destroyed_;
     std::map<int, int> removed_by_;
+    quota_model quota_;
+    std::optional<sim::disk> backup_;
+    int lost_disks_ = 0;
     int last_number_ = 0;
 };
 

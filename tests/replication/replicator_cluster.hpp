@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +21,7 @@
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
+#include <coterie/replication/follow_members.hpp>
 #include <coterie/replication/replicator.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/host.hpp>
@@ -93,20 +93,58 @@ public:
         return at(n).protocol().status();
     }
 
+    /// Calls `begin(callback)`, and runs the simulation until that has its result.
+    template <class Value = void, class Begin>
+    call_result<Value, crdt::crdt_errc> complete(Begin begin) {
+        std::vector<call_result<Value, crdt::crdt_errc>> outcomes;
+        begin([&](auto outcome) { outcomes.push_back(std::move(outcome)); });
+        REQUIRE(world.run_until([&] { return !outcomes.empty(); }, 2 * timeout));
+        return outcomes.front();
+    }
     /// Runs the simulation until an update has its result.
     template <class Change>
     result try_update(trace::node_id n, Change f, std::size_t replicas = 1) {
-        std::optional<result> outcome;
-        at(n).update(std::move(f), {.replicas = replicas}, timeout,
-                     [&](result r) { outcome = std::move(r); });
-        REQUIRE(world.run_until([&] { return outcome.has_value(); }, 2 * timeout));
-        return outcome.value_or(result());
+        return complete(
+            [&](auto done) { at(n).update(std::move(f), {.replicas = replicas}, timeout, done); });
     }
     void update(trace::node_id n, const change& f, std::size_t replicas = 1) {
         REQUIRE(try_update(n, f, replicas).has_value());
     }
 
     void settle() { world.run_for(std::chrono::seconds(10)); }
+
+    /// Stops a node and ends its process. Returns: what it has left behind.
+    std::string stop(trace::node_id n, bool is_leaving = false) {
+        host& node = *world.program<sim::host>(n);
+        bool has_stopped = false;
+        const auto done = [&](bool /*is_clean*/) { has_stopped = true; };
+        is_leaving ? node.leave(timeout, done) : node.stop(timeout, done);
+        REQUIRE(world.run_until([&] { return has_stopped; }, 2 * timeout));
+        std::string left_behind = node.left_behind();
+        world.crash(n);
+        return left_behind;
+    }
+    std::string leave(trace::node_id n) { return stop(n, true); }
+    void catch_up(trace::node_id n) {
+        REQUIRE(world.run_until([&] { return status(n).is_caught_up; }, std::chrono::minutes(2)));
+    }
+    void restart_gracefully(trace::node_id n) {
+        REQUIRE(stop(n).empty());
+        world.restart(n);
+        catch_up(n);
+    }
+
+    /// Adds nodes that take their peers from SWIM. Each start has the other running nodes as its contacts.
+    void add_members(int count) {
+        on_start = [this](trace::node_id /*n*/, host& node, replica& value) {
+            std::vector<std::string> contacts;
+            for (trace::node_id other = 0; other < world.node_count(); ++other)
+                if (world.program<sim::host>(other) != nullptr) contacts.push_back(name_of(other));
+            REQUIRE(replication::follow_members(node, value, {.contacts = contacts}));
+        };
+        for (int i = 0; i < count; ++i) add_node();
+        settle();
+    }
 
     void restart_all() {
         for (trace::node_id n = 0; n < world.node_count(); ++n) world.crash(n);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// What a start of a replicator takes over from earlier ones, after a crash, from a backup and from a copy.
+// What becomes of the counts of a replicator after a stop, a crash, a backup and a copy.
 
 #include <chrono>
 #include <cstdint>
@@ -33,58 +33,61 @@ std::uint64_t shares_in(shop s) {
 
 }  // namespace
 
-TEST_CASE("restarts add no shares to a map of counters, also if the first update comes at once") {
-    const auto nodes = GENERATE(1U, 3U);
-    const bool is_durable = GENERATE(true, false) || nodes == 1;
-    shop_cluster cluster(nodes, {.is_durable = is_durable});
+TEST_CASE("graceful restarts add no shares to a map of counters") {
+    shop_cluster cluster(3, {.is_durable = GENERATE(true, false)});
     for (int start = 0; start < 6; ++start) {
-        is_durable&& start % 2 == 0 ? cluster.restart_all() : cluster.world.restart(0);
+        REQUIRE(cluster.stop(0).empty());
+        cluster.world.restart(0);
         cluster.update(0, view_pages(5));
-        cluster.update(0, view_pages(-2), nodes);
+        cluster.catch_up(0);
+        cluster.update(0, view_pages(-2), 3);
     }
     CHECK(views_in(cluster.converged()) == 18);
     CHECK(shares_in(cluster.state(0)) == 1);
 }
 
-TEST_CASE("a start without its peers counts apart, until it has caught up") {
-    shop_cluster cluster(3);
-    cluster.update(0, view_pages(1), 3);
-    cluster.world.partition({{0, 1}, {2}});
-    cluster.world.restart(0);
-    cluster.update(0, view_pages(10), 2);
-    CHECK_FALSE(cluster.status(0).is_caught_up);
-    CHECK(shares_in(cluster.converged()) == 2);
-    CHECK(cluster.status(0).is_caught_up);
-    cluster.update(0, view_pages(100));
-    CHECK(views_in(cluster.converged()) == 111);
-    CHECK(shares_in(cluster.state(0)) == 1);
+TEST_CASE("deployments with new names add no shares to a map of counters") {
+    const bool is_leaving = GENERATE(true, false);
+    const bool starts_first = GENERATE(true, false);
+    shop_cluster cluster(0);
+    cluster.add_members(3);
+    for (unsigned old = 0; old < 9; ++old) {
+        if (starts_first) cluster.add_members(1);
+        REQUIRE(cluster.stop(old, is_leaving).empty());
+        if (!starts_first) cluster.add_members(1);
+        for (unsigned n = old + 1; n <= old + 3; ++n) cluster.update(n, view_pages(1), 3);
+        CHECK(shares_in(cluster.state(old + 1)) == 3);
+    }
+    CHECK(views_in(cluster.state(11)) == 27);
 }
 
-TEST_CASE("later starts prune what a start has counted before it caught up") {
+TEST_CASE("a handoff does not revive a key that was removed meanwhile") {
+    shop_cluster cluster(3);
+    cluster.update(0, view_pages(1, 2), 3);
+    cluster.world.partition({{2}});
+    cluster.update(2, [](shop& s, replica_id me) { s.views.remove(me, 1); });
+    REQUIRE(cluster.leave(0).empty());
+    cluster.update(1, view_pages(10));
+    cluster.world.restart(0);
+    CHECK(cluster.converged().views.keys() == std::vector{0});
+    CHECK(views_in(cluster.state(2)) == 11);
+    CHECK(shares_in(cluster.state(2)) == 1);
+}
+
+TEST_CASE("a copy of the heir's directory does not fold the shares again") {
     shop_cluster cluster(2);
     cluster.update(0, view_pages(1), 2);
-    for (int start = 0; start < 3; ++start) {
-        cluster.world.partition({{0}, {1}});
-        cluster.world.restart(0);
-        cluster.update(0, view_pages(10));
-        cluster.converged();
-    }
-    CHECK(shares_in(cluster.state(0)) == 4);
-
-    // The original and its copy prune the same shares, and do not know of each other.
-    const test::disk_image copy = cluster.back_up(0);
-    cluster.world.partition({{0}, {1}});
-    cluster.update(0, view_pages(100));
-    const test::disk_image original = cluster.back_up(0);
-    cluster.restore(0, copy);
-    cluster.world.heal();
-    cluster.update(0, view_pages(1000), 2);
-    CHECK(shares_in(cluster.state(0)) == 1);
+    REQUIRE(cluster.leave(0).empty());
+    const test::disk_image copy = cluster.back_up(1);
+    cluster.update(1, view_pages(10));
+    const test::disk_image original = cluster.back_up(1);
+    cluster.restore(1, copy);
+    cluster.update(1, view_pages(100));
     cluster.restore(0, original);
-    CHECK(views_in(cluster.converged()) == 1131);
+    CHECK(views_in(cluster.converged()) == 111);
 }
 
-TEST_CASE("an outdated backup does not prune again what an absent peer has seen pruned") {
+TEST_CASE("an outdated backup loses nothing of later starts") {
     shop_cluster cluster(3);
     cluster.update(0, view_pages(1), 3);
     cluster.world.partition({{0}, {1, 2}});
@@ -162,7 +165,7 @@ TEST_CASE("a copied directory is safe under another name") {
     CHECK(views_in(cluster.converged()) == 111);
 }
 
-TEST_CASE("a takeover does not revive what a copy of the directory has removed") {
+TEST_CASE("a restart does not revive what a copy of the directory has removed") {
     shop_cluster cluster(2);
     cluster.update(0, view_pages(1), 2);
     cluster.world.partition({{0}, {1}});
@@ -195,7 +198,7 @@ TEST_CASE("a directory and its copy take turns under one name") {
     CHECK(views_in(cluster.converged()) == 1111);
 }
 
-TEST_CASE("updates that no peer had when a backup took over count once if they return") {
+TEST_CASE("updates that no peer had when a backup started count once if they return") {
     const bool takes_over = GENERATE(true, false);
     const bool has_restarted_again = GENERATE(false, true);
     shop_cluster cluster(2, {.takes_over = takes_over});
@@ -216,8 +219,7 @@ TEST_CASE("updates that no peer had when a backup took over count once if they r
     const shop& all = cluster.converged();
     CHECK(all.visits.value() == 111);
     CHECK(all.items.size() == 2);
-    // docs/replicator.md states this limit: after a second takeover, only the larger of two totals counts.
-    CHECK(views_in(all) == (takes_over && has_restarted_again ? 101 : 111));
+    CHECK(views_in(all) == 111);
 }
 
 TEST_CASE("a node that returns after many restarts of the others revives nothing") {
@@ -239,7 +241,6 @@ TEST_CASE("a node that returns after many restarts of the others revives nothing
         cluster.world.run_for(std::chrono::seconds(61));
         cluster.update(0, view_pages(10), 2);
     }
-    CHECK(shares_in(cluster.state(0)) == 2);
 
     cluster.world.restart(2);
     const shop& all = cluster.converged();

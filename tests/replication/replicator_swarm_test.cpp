@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// Replicators under crashes, partitions, lost disks, restored backups, copied directories and changing peers. Each
-// replica equals the model at each update and in the end, and nothing that some disk has kept is lost.
+// Replicators under stops, crashes, partitions, lost disks, restored backups, copied directories and changing peers.
+// Each replica equals the model at each update and in the end, and nothing that some disk has kept is lost.
 //
 //   COTERIE_FIRST_SEED=42 COTERIE_TEST_SEEDS=1 replication_fault_tests "replicators equal*"    # one seed again
 
@@ -74,18 +74,17 @@ private:
     using numbers = shop_model::numbers;
 
     unsigned below(unsigned bound) { return static_cast<unsigned>(uniform_below(random_, bound)); }
-    bool is_up(unsigned n) { return cluster_.world.program<sim::host>(n) != nullptr; }
+    bool is_up(unsigned n) {
+        return cluster_.world.program<sim::host>(n) != nullptr && !stopping_.contains(n);
+    }
     void count(const char* what) { ++(*counts_)[what]; }
 
     void on_start(unsigned n, host& node, shop_cluster::replica& replica) {
         const numbers recovered = shop_model::seen_by(replica.state());
         if (!std::exchange(is_disk_replaced_, false))
             REQUIRE(std::ranges::includes(recovered, on_disk_[n]));
-        for (const std::uint64_t number : recovered) {
-            const auto has_it = [number](const auto& disk) { return disk.second.contains(number); };
-            if (holders_.contains(number) && std::ranges::none_of(on_disk_, has_it))
-                has_lost_update_returned_ = true;
-        }
+        start_of_[n] = ++starts_;
+        stopping_.erase(n);
         on_disk_[n] = recovered;
         note_durable(n, replica.state());
         replica.on_change([this, n](const shop&, const shop& delta) { note_durable(n, delta); });
@@ -95,19 +94,13 @@ private:
 
     void note_durable(unsigned n, const shop& s) {
         for (const std::uint64_t number : s.orders) {
-            if (holders_[number].empty()) model_.note_stored(number, on_disk_[n]);
             on_disk_[n].insert(number);
             holders_[number].insert(n);
         }
     }
 
-    /// docs/replicator.md states a limit for maps of counters, if a backup brings back what all disks had lost.
     void compare(const shop& s) {
         const std::string difference = model_.difference(s);
-        if (has_lost_update_returned_ && difference.starts_with("counter")) {
-            if (!std::exchange(is_at_limit_, true)) count("runs at the stated limit");
-            return;
-        }
         CAPTURE(difference);
         REQUIRE(difference.empty());
     }
@@ -122,7 +115,7 @@ private:
         const std::int64_t amount =
             std::int64_t{1 + below(1'000'000)} - (is_removable ? 0 : 300'000);
         const std::uint64_t number =
-            model_.record(what, n, key, amount, shop_model::seen_by(cluster_.state(n)));
+            model_.record(what, start_of_[n], key, amount, shop_model::seen_by(cluster_.state(n)));
 
         const auto change = [=](shop& s, causality::replica_id me) {
             const auto increment = [&](auto& counter) { return counter.increment(me, amount); };
@@ -145,7 +138,7 @@ private:
 
     void inject_fault(unsigned n) {
         const unsigned other = (n + 1 + below(nodes_ - 1)) % nodes_;
-        switch (below(12)) {
+        switch (below(16)) {
             case 0: count("crashes"); return cluster_.world.crash(n);
             case 1: count("restarts of all"); return cluster_.restart_all();
             case 2: return cluster_.world.restart(n);
@@ -157,8 +150,25 @@ private:
                                     backups_[n].empty() ? "lost disks" : "restored backups");
             case 7: return replace_disk(n, cluster_.back_up(other), "copied directories");
             case 8: return change_peers(n, other);
+            case 9:
+            case 10:
+            case 11: return stop(n);
             default: return cluster_.world.heal();
         }
+    }
+
+    /// The node restarts after its stop, unless a fault comes first.
+    void stop(unsigned n) {
+        if (!is_up(n)) return;
+        stopping_.insert(n);
+        model_.note_stop(start_of_[n]);
+        const auto done = [this, n, id = cluster_.at(n).protocol().own_id()](bool /*is_clean*/) {
+            if (cluster_.at(n).protocol().own_id() != id) count("handoffs");
+            cluster_.world.after({}, [this, n] { cluster_.world.restart(n); });
+        };
+        host& node = *cluster_.world.program<sim::host>(n);
+        below(2) == 0 ? node.stop(shop_cluster::timeout, done)
+                      : node.leave(shop_cluster::timeout, done);
     }
 
     void partition() {
@@ -207,8 +217,9 @@ private:
         holders_;  // the nodes that have ever stored an operation
     std::map<unsigned, test::disk_image> backups_;
     bool is_disk_replaced_ = false;
-    bool has_lost_update_returned_ = false;
-    bool is_at_limit_ = false;
+    unsigned starts_ = 0;
+    std::map<unsigned, unsigned> start_of_;
+    std::set<unsigned> stopping_;
     shop_cluster cluster_;
 };
 
@@ -224,8 +235,6 @@ TEST_CASE("replicators equal a plain model under faults") {
     for (const auto& [what, times] : counts)
         std::printf("%s: %s\n", what.c_str(), std::to_string(times).c_str());
     CHECK(counts["acknowledged updates"] >= 10 * seeds);
-    // About one seed in 30,000 gets there, and none of the usual ones.
-    const bool are_usual_seeds = test::first_seed() + seeds <= 2001;
-    CHECK(counts["runs at the stated limit"] <= (are_usual_seeds ? 0 : 2 + seeds / 5000));
+    CHECK(counts["handoffs"] >= seeds / 2);
     CHECK(counts["restored backups"] >= seeds / 4);
 }

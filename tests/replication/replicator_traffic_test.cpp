@@ -105,7 +105,7 @@ TEST_CASE("a map of 1,000 counters is at most twice as large after 1,000 restart
     std::vector<std::size_t> sizes;
     for (int restart = 0; restart < 1000; ++restart) {
         cluster.settle();
-        cluster.world.restart(0);
+        cluster.restart_gracefully(0);
         cluster.update(0, test::view_pages(1, 1000));
         sizes.push_back(encode(cluster.state(0).views).size());
     }

@@ -90,7 +90,7 @@ TEST_CASE("a CRDT of a user replicates, and an update that could not be read bac
     CHECK(cluster.converged().word == "apple");
 }
 
-TEST_CASE("a takeover reaches into nested maps") {
+TEST_CASE("a handoff reaches into nested maps") {
     test::replicator_cluster<nested_maps> cluster(2);
     const auto view = [](nested_maps& all, replica_id me) {
         const auto count = [&](auto& counter) { return counter.increment(me); };
@@ -98,7 +98,7 @@ TEST_CASE("a takeover reaches into nested maps") {
         REQUIRE(all.seats.update(me, 1, count));
     };
     for (int start = 0; start < 5; ++start) {
-        cluster.world.restart(0);
+        cluster.restart_gracefully(0);
         cluster.update(0, view, 2);
     }
     nested_maps all = cluster.converged();

@@ -33,13 +33,14 @@ public:
         return {s.orders.begin(), s.orders.end()};
     }
 
-    /// Notes an operation by a node that has seen `past`. Returns: its number.
-    std::uint64_t record(kind what, unsigned node, int key, std::int64_t amount,
+    /// Notes an operation by a start that has seen `past`. Returns: its number.
+    std::uint64_t record(kind what, unsigned start, int key, std::int64_t amount,
                          const numbers& past) {
-        operation op{what, node, key, amount, past, {}, {}};
+        operation op{what, start, key, amount, past, {}, {}};
         if (what == kind::count) {
             for (const std::uint64_t earlier : may_count(key, past)) {
-                if (all_[earlier].node == node) op.continues.insert(earlier);
+                const unsigned writer = all_[earlier].start;
+                if (writer == start || stopped_.contains(writer)) op.continues.insert(earlier);
             }
         } else {
             op.cancels = alive(what == kind::reset ? kind::count : kind::add, key, past);
@@ -48,10 +49,8 @@ public:
         return all_.size() - 1;
     }
 
-    /// Notes what a node had seen when it stored its own operation. After a start that can be later than `record`.
-    void note_stored(std::uint64_t number, const numbers& seen) {
-        all_[number].past.insert(seen.begin(), seen.end());
-    }
+    /// Notes that another start may inherit the counts of this one.
+    void note_stop(unsigned start) { stopped_.insert(start); }
 
     /// Returns how a replica differs from the model, or nothing.
     [[nodiscard]] std::string difference(const shop& s) const {
@@ -68,13 +67,13 @@ public:
 private:
     struct operation {
         kind what;
-        unsigned node;
+        unsigned start;
         int key;
         std::int64_t amount;
         numbers past;
         numbers cancels;
-        numbers
-            continues;  // the node's own counts, which may survive a concurrent remove with this one
+        // These own and inherited counts may survive a concurrent remove with this one.
+        numbers continues;
     };
 
     [[nodiscard]] bool is_counter_right(const shop& s, int key, const numbers& seen) const {
@@ -118,6 +117,7 @@ private:
     }
 
     std::vector<operation> all_;
+    std::set<unsigned> stopped_;
 };
 
 }  // namespace coterie::test

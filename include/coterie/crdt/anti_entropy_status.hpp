@@ -56,8 +56,10 @@ struct anti_entropy_status {
     std::uint64_t refused_reused_dot = 0;
     std::uint64_t parts_sent = 0;     ///< parts of large states and deltas, repetitions included
     std::uint64_t refused_parts = 0;  ///< for too_large and undecodable_parts
+    /// peers that respond but take no delta, as when their type lacks a field that is set here
+    std::uint64_t peers_refusing = 0;
 
-    /// Appends a line of name=value pairs. The counts of parts are left out while they are 0.
+    /// Appends a line of name=value pairs. The last three are left out while they are 0.
     void append_to(std::string& out) const;
 
     friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
@@ -79,6 +81,7 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     append_field(out, "refused_reused_dot", refused_reused_dot);
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
+    if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

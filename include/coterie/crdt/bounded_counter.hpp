@@ -16,10 +16,10 @@
 // Source: Balegas et al., "Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants", SRDS
 // 2015, arXiv:1503.09052.
 
-#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -38,7 +38,6 @@ namespace detail {
 
 template <class Replica>
 struct quota_move;
-struct quota_heir;
 
 }  // namespace detail
 
@@ -71,11 +70,13 @@ public:
 
     /// Takes an amount from the quota of `r`. Returns: the delta.
     ///
-    /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that `r` ever took does not fit 64 bits.
+    /// Errors: invalid_amount; not_enough_quota, also for more than `value()`; counter_overflow if all that `r` ever took
+    /// does not fit 64 bits.
     expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
+        // If quota was reissued and its old holder has spent it too, the quotas add up to more than the value.
+        if (n > quota(r) || n > value()) return unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
         if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
@@ -109,13 +110,18 @@ public:
         return excess(in, out);
     }
 
-    /// Returns each replica that has ever had quota with its `quota`, sorted. Complexity: that of `quota` for each.
+    /// Returns each replica that has ever had quota with its `quota`, sorted. Complexity: that of a sort.
     [[nodiscard]] std::vector<std::pair<Replica, std::uint64_t>> quotas() const {
+        std::map<Replica, detail::exact_sum> in, out;
+        for_each_move([&](const Replica& from, const Replica& to, std::uint64_t count) {
+            in[to].add(count);
+            if (!(from == to)) out[from].add(count);
+        });
         std::vector<std::pair<Replica, std::uint64_t>> all;
-        for (const move_type& m : moved_.replicas()) all.emplace_back(m.to, 0);
-        std::sort(all.begin(), all.end());
-        all.erase(std::unique(all.begin(), all.end()), all.end());
-        for (auto& [replica, left] : all) left = quota(replica);
+        for (const auto& [replica, received] : in) {
+            out[replica].add(taken_.at(replica));
+            all.emplace_back(replica, excess(received, out[replica]));
+        }
         return all;
     }
 
@@ -150,7 +156,6 @@ public:
 
 private:
     friend struct codec<bounded_counter>;
-    friend struct detail::quota_heir;
 
     using move_type = detail::quota_move<Replica>;
 

@@ -103,6 +103,12 @@ private:
         same.elements_ = elements_.share();
         return same;
     }
+    [[nodiscard]] g_set select(const auto& keep) const {
+        g_set some;
+        for (const T& x : *this)
+            if (keep(x)) some.insert(x);
+        return some;
+    }
     void compact() { elements_.compact(); }
     void undo(const g_set& delta, g_set& /*replaced*/) {
         for (const T& x : delta) elements_.erase(x);
@@ -201,6 +207,12 @@ private:
         same.added_ = detail::container_access::share(added_);
         same.removed_ = detail::container_access::share(removed_);
         return same;
+    }
+    [[nodiscard]] two_phase_set select(const auto& keep) const {
+        two_phase_set some;
+        some.added_ = added_.select([&](const T& x) { return keep(x, true); });
+        some.removed_ = removed_.select([&](const T& x) { return keep(x, false); });
+        return some;
     }
     void compact() {
         detail::container_access::compact(added_);

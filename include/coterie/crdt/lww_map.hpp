@@ -171,6 +171,15 @@ private:
         return same;
     }
 
+    [[nodiscard]] lww_map select(const auto& keep) const {
+        lww_map some;
+        for (const held_row& held : rows_) {
+            const row& x = detail::value_in(held);
+            if (keep(x.key, x.timestamp, x.writer, x.value)) some.put(held);
+        }
+        return some;
+    }
+
     using held_row = detail::held<row>;
 
     struct key_of {

@@ -3,11 +3,12 @@
 
 // The class `replicator`. Include replication/replicator.hpp, which says what it is for. Its functions are defined in impl/.
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,14 +20,16 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/wire.hpp>
-#include <coterie/crdt/detail/replicator/delta_log.hpp>
-#include <coterie/crdt/detail/replicator/delta_mesh.hpp>
-#include <coterie/crdt/detail/replicator/lineage.hpp>
-#include <coterie/crdt/detail/replicator/mesh_message.hpp>
-#include <coterie/crdt/detail/replicator/shared_state.hpp>
-#include <coterie/crdt/detail/replicator/take_over.hpp>
+#include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/error.hpp>  // IWYU pragma: export
 #include <coterie/crdt/lattice.hpp>
+#include <coterie/replication/detail/replicator/delta_log.hpp>
+#include <coterie/replication/detail/replicator/delta_mesh.hpp>
+#include <coterie/replication/detail/replicator/inheritance.hpp>
+#include <coterie/replication/detail/replicator/ledger.hpp>
+#include <coterie/replication/detail/replicator/mesh_message.hpp>
+#include <coterie/replication/detail/replicator/peer_link.hpp>
+#include <coterie/replication/detail/replicator/shared_state.hpp>
 #include <coterie/replication/detail/replicator/waiting_updates.hpp>
 #include <coterie/replication/replicator_calls.hpp>    // IWYU pragma: export
 #include <coterie/replication/replicator_event.hpp>    // IWYU pragma: export
@@ -47,13 +50,13 @@ class replicator {
 
 public:
     using address = std::string;
-    using message = crdt::detail::mesh_message<State>;
+    using message = detail::mesh_message<State>;
     using event = replicator_event<State>;
     using error = crdt::anti_entropy_errc;
     /// An encoded delta.
-    using record = crdt::detail::log_entry;
+    using record = detail::log_entry;
     /// An encoded state.
-    using snapshot = crdt::detail::log_entry;
+    using snapshot = detail::log_entry;
     /// What the calls append to.
     using output = protocol_output<address, message, event, record>;
 
@@ -72,11 +75,9 @@ public:
           mesh_(options.peers, options.exchange, options.relay_delay) {}
 
     /// Returns the value of this replica, with the updates that are not durable yet.
-    [[nodiscard]] const State& state() const noexcept {
-        return draft_.has_value() ? draft_->value : mesh_.state().value;
-    }
+    [[nodiscard]] const State& state() const noexcept { return mesh_.state().value; }
     /// Returns the replica id for updates. Its `id` is a hash of the node's name. Its incarnation is the host's `boot`,
-    /// and may change once when the node catches up.
+    /// and changes when the node has handed off, or another one has reclaimed its quota.
     [[nodiscard]] const causality::replica_id& own_id() const noexcept { return me_; }
     /// Returns the names of the peers, sorted.
     [[nodiscard]] std::vector<std::string> peers() const { return mesh_.peers(); }
@@ -92,28 +93,47 @@ public:
                                                     steady_time now, output& out);
     /// Acknowledges an update once it is durable here, however many replicas it has asked for.
     void stop_waiting(std::uint64_t number, output& out);
-    /// Ends the `catch_up_time` no later than at this time, for the sake of an update with a short timeout.
-    void catch_up_by(steady_time latest) noexcept {
-        drafts_until_ = std::min(drafts_until_, latest);
-    }
+    /// Has no effect, since no update waits for a handoff.
+    void catch_up_by(steady_time /*latest*/) noexcept {}
 
-    /// Adds a peer. The node's own name adds none, but also tells that peers may come after the start.
+    /// Asks each peer for all that it has now. Returns: the number of this round.
+    std::uint64_t ask_peers() noexcept { return mesh_.begin_round(); }
+    /// Returns how many ready replicas, with this one, the value includes as of a round.
+    [[nodiscard]] std::size_t replicas_read(std::uint64_t round) const;
+
+    /// Returns the replica id of this node or of a peer. It is unknown until the peer has responded, and for one of 0.3.0.
+    [[nodiscard]] std::optional<causality::replica_id> id_of(const std::string& name) const;
+    /// Returns the nodes that hold quota of a counter in the value, sorted by name.
+    [[nodiscard]] std::vector<quota_holder> quota_holders(
+        const crdt::bounded_counter<>& counter) const;
+    /// Returns the nodes that must respond before this one may use the quota that it has claimed.
+    [[nodiscard]] std::vector<std::string> awaited_nodes() const;
+    /// See `replicator_calls::reclaim_quota`. Call it with one result of `ask_peers`, until it returns true.
+    bool reclaim_quota(const std::string& name, std::uint64_t round, steady_time now, output& out);
+
+    /// Adds a peer. The node's own name adds none, but tells that each member of the cluster will be a peer.
     void add_peer(const std::string& name);
-    /// Removes a peer. Readiness and stops wait no more for this node, also if it is a contact or a failed member.
+    /// Removes a peer. Readiness, stops and claims wait no more for it, also if it is a contact, a seed or a failed member.
     void remove_peer(const std::string& name) {
         mesh_.remove_peer(name);
+        header_.witnesses.erase(name);
         are_peers_changed_ = true;
     }
     /// Removes a peer that does not respond. It still counts as a node that may have updates, or lack some.
     void lose_peer(const std::string& name) {
+        if (ledger().is_gone(name)) return remove_peer(name);
         mesh_.lose_peer(name);
         are_peers_changed_ = true;
     }
     /// Removes a peer that leaves. Its last updates are still taken and acknowledged.
     void retire_peer(const std::string& name) {
         mesh_.retire_peer(name);
+        // A node that has only left SWIM may return with its disk, but one of 0.3.0 has no other way to leave.
+        if (ledger().starts_of(name).empty()) header_.witnesses.erase(name);
         are_peers_changed_ = true;
     }
+    /// Takes the result of `host::nodes_at_seeds`. Readiness waits for these nodes as it does for lost peers.
+    void set_seeds(const std::vector<std::string>& names) { mesh_.set_seeds(names); }
 
     /// Takes the name of the node, its boot number and its limits.
     void run_on(const host_traits& host);
@@ -137,7 +157,7 @@ public:
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// See `host::wait_until_ready`. A node is ready once it has merged the state of each node that it knows of.
     ///
-    /// It does without a lost peer if another peer was ready before they met.
+    /// It does without a lost peer if another peer is ready.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// Returns whether all own updates are sent. On a node in memory, a peer must also have acknowledged them.
     [[nodiscard]] bool may_stop_host() const;
@@ -145,60 +165,96 @@ public:
     [[nodiscard]] bool is_intact() const noexcept { return is_intact_; }
 
 private:
-    using shared = crdt::detail::shared_state<State>;
-    using inheritance = crdt::detail::inheritance<State>;
-    static constexpr bool needs_witnesses = inheritance::has_shares || inheritance::has_quota;
-    /// How long a start waits for a witness that is no peer, since SWIM may still report it.
-    static constexpr std::chrono::minutes witness_timeout{1};
-    /// Nodes may come and go for years.
-    static constexpr std::size_t most_witnesses = 4096;
+    using shared = detail::shared_state<State>;
+    using inheritance = detail::inheritance<State>;
+    using link = detail::peer_link<State>;
+    /// How long a node that expects peers and knows of none gives them to find it.
+    static constexpr std::chrono::minutes time_alone{1};
     /// A join of scattered removes gets slower as it grows, so a long burst is committed in pieces.
     static constexpr std::size_t largest_batch = 256;
 
-    [[nodiscard]] shared& current() noexcept {
-        return draft_.has_value() ? *draft_ : mesh_.state();
+    /// The ended starts whose shares or quota have come to this one.
+    struct estate {
+        std::set<causality::replica_id> shares;
+        std::set<causality::replica_id> parked;  // those of `shares` whose nodes may start again
+        std::set<causality::replica_id> quota;
+        std::set<causality::replica_id> claims;
+        std::uint64_t claim_position = 0;
+        std::uint64_t claim_round = 0;  // 0 until each peer has confirmed that position
+        std::uint64_t peer_changes = 0;
+    };
+    struct stop_state {
+        std::uint64_t position = 0;  // covers the whole value
+        std::uint64_t handoff_position = 0;
+        steady_time waits_until = steady_time::min();
+        bool is_leaving = false;
+        bool strands_quota = false;
+    };
+
+    [[nodiscard]] const detail::ledger& ledger() const noexcept { return mesh_.state().handoffs; }
+    [[nodiscard]] bool has_estate() const noexcept {
+        return options_.takes_over && (inheritance::has_shares || inheritance::has_quota);
     }
+    [[nodiscard]] bool is_caught_up() const noexcept {
+        return ready_at_.has_value() && *ready_at_ <= durable_;
+    }
+    [[nodiscard]] bool has_handed_off() const noexcept { return me_ != header_.start; }
     [[nodiscard]] persist_token last_token() const noexcept {
         return log_.has_value() ? log_->last() : 0;
     }
     /// While the messages of the last tick wait for the disk, further deltas are collected for one message.
     [[nodiscard]] bool may_send() const noexcept { return durable_ >= token_of_tick_; }
 
-    /// Without a log, only a fixed list says which peers the earlier starts had.
-    [[nodiscard]] bool may_take_over() const noexcept {
-        return options_.takes_over && (log_.has_value() || are_peers_fixed_);
-    }
-
     template <class Change>
     expected<shared, crdt::crdt_errc> apply(Change& change);
     void add_to_batch(shared delta);
     void commit(steady_time now, output& out);
-    void take_changes(output& out);
-    void store(const shared& delta, output& out);
+    void take_changes(std::size_t size, steady_time now, output& out);
+    void store(const shared& delta, output& out, std::size_t size = 0) {
+        if (log_.has_value()) log_->append(delta, size, mesh_.state(), header_, out);
+    }
     void tell(event e, output& out) const {
         out.events.push_back({.event = std::move(e), .after = last_token()});
     }
-    void announce(State delta, output& out) const;
+    std::shared_ptr<const State> announce(State delta, output& out) const;
     void pass_messages(output& out);
+    [[nodiscard]] bool has_cluster_data() const;
+    [[nodiscard]] bool is_claim_about_to_end() const noexcept;
+    [[nodiscard]] std::string find_unsaved(bool keeps_value, bool is_leaving) const;
 
-    void begin_lineage();
-    void catch_up(steady_time now, output& out);
-    [[nodiscard]] bool has_state_of_witnesses() const;
-    void take_over();
-    void seal_own_id();
-    void move_to_lineage(shared& delta);
-    void raise_version(const causality::replica_id& name, shared& delta);
+    std::uint64_t write_ledger(detail::ledger entries, steady_time now, output& out);
+    void renew_id() noexcept;
+    void advance_handoffs(steady_time now, output& out);
+    void review_ledger(steady_time now, output& out);
+    void collect_quota(const State& news, steady_time now, output& out);
+    void return_to_nodes(steady_time now, output& out);
+    [[nodiscard]] const link* choose_heir(std::uint64_t position) const;
+    [[nodiscard]] bool holds_quota() const;
+    std::string hand_off(const stop_progress& stop, steady_time now, output& out);
+
+    void register_start(const causality::replica_id& previous, steady_time now, output& out);
+    [[nodiscard]] std::set<causality::replica_id> unregistered_starts(
+        const std::string& name) const;
+    void claim_earlier_starts(steady_time now, output& out);
+    void note_ledger_change(const detail::ledger& entries);
+    void add_witness(const std::string& name) {
+        if (inheritance::has_quota && name != name_) header_.witnesses.insert(name);
+    }
+    [[nodiscard]] std::vector<std::string> absent_witnesses() const;
+    void review_claims(steady_time now);
+    void advance_claims(steady_time now, output& out);
 
     replicator_options options_;
     std::string name_;
     causality::replica_id me_;
-    crdt::detail::delta_mesh<State> mesh_;
-    typename crdt::detail::delta_mesh<State>::output from_mesh_;
+    detail::delta_mesh<State> mesh_;
+    typename detail::delta_mesh<State>::output from_mesh_;
     bool are_peers_changed_ = true;
-    bool are_peers_fixed_ = true;
+    bool follows_members_ = false;
 
     // A node without a log keeps the value in memory.
-    std::optional<crdt::detail::delta_log<State>> log_;
+    std::optional<detail::delta_log<State>> log_;
+    detail::log_header header_;
     persist_token durable_ = 0;
     persist_token token_of_tick_ = 0;
 
@@ -209,21 +265,16 @@ private:
     std::uint64_t last_update_ = 0;
     std::uint64_t last_position_ = 0;  // of the latest own delta
     std::uint64_t sent_position_ = 0;
-    std::uint64_t final_position_ = 0;  // covers the whole value, once the node departs
     int changes_on_stack_ = 0;
     bool is_intact_ = true;
 
-    crdt::detail::stored_lineage recovered_;
-    crdt::detail::lineage lineage_;
-    // The state of the mesh with the first updates of a start, which holds their batch back. Their counts can join the
-    // lineage only as long as no peer and no copy of the directory has seen them.
-    std::optional<shared> draft_;
-    steady_time drafts_until_;
-    steady_time forget_witnesses_at_;
-    bool is_caught_up_ = false;
-    bool has_waited_for_peers_ = false;
-    bool has_own_shares_ = false;  // that were published without a lineage
-    bool has_ticked_ = false;
+    estate estate_;
+    stop_state stop_;
+    bool is_ledger_changed_ = false;
+    steady_time alone_until_;  // the largest time once it has passed
+    bool has_data_ = false;
+    // The node is ready once this record is durable.
+    std::optional<persist_token> ready_at_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -6,10 +6,11 @@
 //   auto& shared = *node.add("visits", replication::replicator<visits>()).value();
 //   replication::follow_members(node, shared).value();
 //
-// A member that has failed or left is no peer any more. If it returns, both sides exchange their whole states, so no
+// A member that has failed or left is no peer any more. If it returns, each side fetches what it lacks, so no
 // update of either is lost.
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,20 @@
 #include <coterie/replication/replicator.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
+
+namespace detail {
+
+/// Tells a replicator which seeds have responded, until it has caught up.
+template <class State>
+void watch_seeds(host& node, hosted<replicator<State>>& replica) {
+    if (replica.protocol().status().is_caught_up) return;
+    const std::vector<std::string> names = node.nodes_at_seeds();
+    replica.call([&](replicator<State>& r, auto /*now*/, auto& /*out*/) { r.set_seeds(names); });
+    if (names.empty()) return;
+    node.after(std::chrono::milliseconds(100), [&] { detail::watch_seeds(node, replica); });
+}
+
+}  // namespace detail
 
 /// Makes each live member of the cluster a peer of a replicator, for the life of the host. Call it right after `add`.
 ///
@@ -51,6 +66,7 @@ template <class State>
     // A contact that has not responded may be the only node with the data.
     for (const std::string& name : options.contacts)
         if (!(*members)->find(name).has_value()) on_verdict(name, membership::member_state::dead);
+    detail::watch_seeds(node, replica);
     return {};
 }
 

@@ -15,10 +15,14 @@
 // Every node holds the whole value in memory, and reads may be stale. Use replication/clustered_map.hpp to spread keys
 // over nodes, and consensus/replicated.hpp for decisions that must be made once. See docs/replicator.md.
 
-#include <coterie/replication/basic_replicator.hpp>          // IWYU pragma: export
-#include <coterie/replication/impl/replicator/catch_up.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/replicator/protocol.hpp>  // IWYU pragma: export
-#include <coterie/replication/impl/replicator/updates.hpp>   // IWYU pragma: export
-#include <coterie/replication/replicator_calls.hpp>          // IWYU pragma: export
-#include <coterie/replication/replicator_event.hpp>          // IWYU pragma: export
-#include <coterie/replication/replicator_options.hpp>        // IWYU pragma: export
+#include <coterie/replication/basic_replicator.hpp>            // IWYU pragma: export
+#include <coterie/replication/impl/replicator/claims.hpp>      // IWYU pragma: export
+#include <coterie/replication/impl/replicator/handoff.hpp>     // IWYU pragma: export
+#include <coterie/replication/impl/replicator/mesh_links.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/replicator/mesh_relay.hpp>  // IWYU pragma: export
+#include <coterie/replication/impl/replicator/mesh_sync.hpp>   // IWYU pragma: export
+#include <coterie/replication/impl/replicator/protocol.hpp>    // IWYU pragma: export
+#include <coterie/replication/impl/replicator/updates.hpp>     // IWYU pragma: export
+#include <coterie/replication/replicator_calls.hpp>            // IWYU pragma: export
+#include <coterie/replication/replicator_event.hpp>            // IWYU pragma: export
+#include <coterie/replication/replicator_options.hpp>          // IWYU pragma: export

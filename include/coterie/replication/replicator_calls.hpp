@@ -5,9 +5,12 @@
 // header.
 
 #include <concepts>
+#include <cstddef>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
@@ -35,14 +38,54 @@ public:
     template <class Change, class Token>
     auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return this->make_call(detail::update_call<Change>(std::move(change), options, timeout),
-                               timeout, std::forward<Token>(token));
+        return this->make_call(detail::update_call<Change>(std::move(change), options), timeout,
+                               std::forward<Token>(token));
     }
 
     /// Calls `query(state)` on the host's thread, and completes with a copy of its result. It asks no peer.
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::read_call<State, Query>(std::move(query)), timeout,
+        return read(std::move(query), 0, timeout, std::forward<Token>(token));
+    }
+    /// The same, once this replica has all that so many ready replicas had after the call began. It may be one of them.
+    template <class Query, class Token>
+    auto read(Query query, std::size_t replicas, saturated_nanoseconds timeout,
+              Token&& token) const {
+        using value = std::decay_t<std::invoke_result_t<Query&, const State&>>;
+        auto ask = [query = std::move(query)](const auto& replica) mutable -> value {
+            return query(replica.state());
+        };
+        return this->make_call(detail::read_call<value, decltype(ask)>(std::move(ask), replicas),
+                               timeout, std::forward<Token>(token));
+    }
+
+    /// Makes the update `change(state, me, peer)` with the replica id of a peer, for `bounded_counter::transfer`.
+    ///
+    /// Errors: those of `update`; failed, with a reason, if the node is no peer, has not responded yet, or runs 0.3.0.
+    template <class Change, class Token>
+    auto transfer_quota(std::string peer, Change change, saturated_nanoseconds timeout,
+                        Token&& token) const {
+        return this->make_call(
+            detail::update_call<Change, true>(std::move(change), {}, std::move(peer)), timeout,
+            std::forward<Token>(token));
+    }
+
+    /// Completes with a `std::vector<quota_holder>` for the bounded counter that `select(state)` returns. It asks no peer.
+    template <class Select, class Token>
+    auto quota_holders(Select select, saturated_nanoseconds timeout, Token&& token) const {
+        auto ask = [select = std::move(select)](const auto& replica) mutable {
+            return replica.quota_holders(select(replica.state()));
+        };
+        using call = detail::read_call<std::vector<quota_holder>, decltype(ask)>;
+        return this->make_call(call(std::move(ask), 0), timeout, std::forward<Token>(token));
+    }
+
+    /// Takes the quota of a node that has crashed for good or has lost its disk, once all other nodes have responded.
+    ///
+    /// What that node has spent without telling any of them can then be spent again. A start that responds keeps its quota.
+    template <class Token>
+    auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::reclaim_call(std::move(node)), timeout,
                                std::forward<Token>(token));
     }
 

@@ -21,16 +21,28 @@ struct replicator_event {
     std::uint64_t acknowledged = 0;
 };
 
+/// A node and its quota of a bounded counter.
+struct quota_holder {
+    std::string node;  ///< empty if its name is unknown, as that of a former node of 0.3.0
+    std::uint64_t quota = 0;
+    /// True if the quota is with the latest start of this node or of a peer. Otherwise nobody can spend it now.
+    bool is_usable = false;
+
+    friend bool operator==(const quota_holder&, const quota_holder&) = default;
+};
+
 /// The state of a replicator and its counters since the start, for monitoring.
 struct replicator_status {
     bool is_durable = false;  ///< whether this node stores the value
-    /// whether it has merged the state of each peer since its start, and has taken over from earlier starts
+    /// whether it has got the cluster's data since its start, as `host::wait_until_ready` tells
     bool is_caught_up = false;
     std::uint64_t updates = 0;  ///< updates that this node has applied
-    std::uint64_t waiting = 0;  ///< updates that wait for a tick, the takeover or other replicas
+    std::uint64_t waiting = 0;  ///< updates that wait for a tick or other replicas
     std::uint64_t relayed = 0;  ///< deltas that this node has passed on for other writers
     std::uint64_t snapshots = 0;
     crdt::anti_entropy_status exchange;  ///< peers and messages
+    /// ended starts whose quota this node gets once its `awaited_nodes()` have responded
+    std::uint64_t claims = 0;
 
     /// Appends a line of name=value pairs.
     void append_to(std::string& out) const {
@@ -41,6 +53,7 @@ struct replicator_status {
         append_field(out, "relayed", relayed);
         append_field(out, "snapshots", snapshots);
         exchange.append_to(out);
+        if (claims != 0) append_field(out, "claims", claims);
     }
 
     friend bool operator==(const replicator_status&, const replicator_status&) = default;

@@ -21,13 +21,13 @@ struct replicator_options {
     std::vector<std::string> peers{};  // NOLINT(readability-redundant-member-init): or g++ warns
     /// Whether the value is stored, if the host has a directory. False: nothing there is used or written.
     bool is_durable = true;
-    /// Whether a start takes over from the node's earlier starts: their shares in maps of counters, and their quota in
-    /// bounded counters. False: each start adds shares, and begins without quota.
+    /// Whether shares in maps of counters, and quota in bounded counters, pass from one start to another. False: each start
+    /// adds shares, and begins without quota.
     bool takes_over = true;
-    /// How long after a start updates may wait until the node has caught up with its peers, but no more than half of
-    /// their timeout. It concerns only a value with a map of counters. Requires: >= 0.
+    /// Deprecated, and without effect. Requires: >= 0.
     std::chrono::nanoseconds catch_up_time = std::chrono::seconds(1);
-    /// How long a writer has to bring its delta to all peers, before those that have it relay it. Requires: >= 0.
+    /// How long a writer has to bring its delta to all peers, before those that have it relay it. A stop waits as
+    /// long for each response of its heir. Requires: >= 0.
     std::chrono::nanoseconds relay_delay = std::chrono::seconds(1);
     /// A snapshot replaces the log when that has this many bytes, and as many as the last snapshot.
     std::size_t snapshot_after_bytes = std::size_t{1} << 20;
@@ -53,6 +53,8 @@ struct update_options {
     /// How many replicas must have the update before it is acknowledged: this one, and direct peers.
     /// 0 counts as 1.
     std::size_t replicas = 1;
+    /// How many ready replicas, with this one, a call on a host asks before it makes the change. 0 makes it at once.
+    std::size_t read_replicas = 0;
 
     /// Returns null: every value of these options is valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }

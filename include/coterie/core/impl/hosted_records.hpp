@@ -88,11 +88,14 @@ snapshot_encoding encode_snapshot(Snapshot& snapshot) {
     if constexpr (has_trailing_bytes<Snapshot>) {
         std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
         if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
+    } else if constexpr (requires { versioned_codec<Snapshot>::all_bytes; }) {
+        // This member is the whole encoding, and has no length before it.
+        encoded.bytes.swap(snapshot.*versioned_codec<Snapshot>::all_bytes);
     }
     const bool is_moved = !encoded.bytes.empty();
     writer w(is_moved ? encoded.head : encoded.bytes);
     encode_newest(w, snapshot);
-    if (is_moved) {
+    if (is_moved && has_trailing_bytes<Snapshot>) {
         encoded.head.pop_back();  // This is the length of the member that was left empty.
         w.varint(encoded.bytes.size());
     }

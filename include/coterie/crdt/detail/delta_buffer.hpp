@@ -60,7 +60,7 @@ public:
         return joined;
     }
 
-    /// Joins deltas until one, or fewer than `limit`, are left. If it can, it keeps those before `first_unsent` apart
+    /// Joins deltas until one for each route, or fewer than `limit`, are left. If it can, it keeps those before `first_unsent` apart
     /// from the others, so that they are not sent again. Requires: the buffer is not empty.
     void shorten(std::size_t limit, std::uint64_t first_unsent) {
         // Earlier joins are left alone while there is room. One that kept growing would never be acknowledged.
@@ -92,16 +92,28 @@ private:
         join_range(index_of(first), middle);
     }
 
-    /// If a merge throws, all entries are still there.
+    /// If a merge throws, all entries are still there. The deltas for a single peer stay apart, because the other peers
+    /// may lack what came before those.
     void join_range(std::size_t begin, std::size_t end) {
-        if (begin == end) return;
-        entry& joined = entries_[begin];
-        for (std::size_t i = begin + 1; i < end; ++i) {
-            if (joined.route != entries_[i].route) joined.route = {};
+        std::vector<std::size_t> kept;
+        for (std::size_t i = begin; i < end; ++i) {
+            const delta_route<Address>& route = entries_[i].route;
+            const auto fits = [&](std::size_t k) { return entries_[k].route.only == route.only; };
+            const auto found = std::find_if(kept.begin(), kept.end(), fits);
+            if (found == kept.end()) {
+                kept.push_back(i);
+                continue;
+            }
+            entry& joined = entries_[*found];
+            if (joined.route != route) joined.route.except.reset();
             joined.delta.merge(entries_[i].delta);
         }
-        joined.number = entries_[end - 1].number;
-        erase(begin + 1, end);
+        for (const std::size_t i : kept) {
+            entries_[i].number = entries_[end - 1].number;
+            if (i != begin) entries_[begin] = std::move(entries_[i]);
+            ++begin;
+        }
+        erase(begin, end);
     }
 
     void erase(std::size_t begin, std::size_t end) {

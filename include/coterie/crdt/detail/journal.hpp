@@ -47,6 +47,12 @@ struct container_access {
         }
     }
 
+    /// Returns the rows for which `keep(fields...)` is true.
+    template <class Value, class Keep>
+    [[nodiscard]] static Value select(const Value& value, const Keep& keep) {
+        return value.select(keep);
+    }
+
     /// Makes later shares of a value cheaper, if it has a way to. The value stays equal.
     template <class Value>
     static void compact(Value& value) {

@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// How `anti_entropy` checks a message and merges its delta. crdt/anti_entropy.hpp includes this header.
+// How a `delta_exchange` checks a message and merges its delta. crdt/anti_entropy.hpp includes this header.
 
-#include <concepts>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/crdt/basic_anti_entropy.hpp>
-#include <coterie/crdt/lattice.hpp>
+#include <coterie/crdt/anti_entropy_status.hpp>
+#include <coterie/crdt/detail/delta_exchange.hpp>
 
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-template <delta_lattice State, std::regular Address>
-expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive_from(peer* sender,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
+template <class Peer, class Output>
+expected<void, anti_entropy_errc> delta_exchange<Peer, Output>::receive(Peer* sender,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        Output& out) {
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
     if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
     if (m.delta.has_value()) {
@@ -41,8 +40,8 @@ expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive_from(pee
 }
 
 /// Why a message cannot be accepted, if it cannot.
-template <delta_lattice State, std::regular Address>
-std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const peer* sender,
+template <class Peer, class Output>
+std::optional<anti_entropy_errc> delta_exchange<Peer, Output>::fault_of(const Peer* sender,
                                                                         const message& m) const {
     if (sender == nullptr) return error::unknown_peer;
     if (m.part.has_value() && !m.part->is_acknowledgement) {
@@ -60,8 +59,8 @@ std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const pe
     return std::nullopt;
 }
 
-template <delta_lattice State, std::regular Address>
-unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
+template <class Peer, class Output>
+unexpected<anti_entropy_errc> delta_exchange<Peer, Output>::refuse(error cause) noexcept {
     switch (cause) {
         case error::unknown_peer: ++counts_.refused_unknown_peer; break;
         case error::never_sent: ++counts_.refused_never_sent; break;
@@ -73,16 +72,18 @@ unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) 
     return unexpected(cause);
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady_time now,
-                                            output& out) {
+template <class Peer, class Output>
+template <class Message>
+void delta_exchange<Peer, Output>::on_delta(Peer& from, Message&& m, steady_time now, Output& out) {
     hear_of(from, m.session, now);
+    const std::uint64_t session = m.session;
+    const std::uint64_t since = m.since;
     std::uint64_t up_to = from.received;
-    if (m.since > up_to) {
+    if (since > up_to) {
         from.keep_early(m, options_.max_deltas);
     } else {
         up_to = m.up_to;
-        take_in(from, m.up_to, *m.delta, now, out);
+        take_in(from, up_to, *std::forward<Message>(m).delta, now, out);
         // What had overtaken this one has no gap before it any more.
         auto next = from.early.begin();
         for (; next != from.early.end() && next->since <= from.received; ++next) {
@@ -96,17 +97,19 @@ void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady
         from.early.erase(from.early.begin(), next);
     }
     out.messages.push_back(
-        {.to = from.at, .message = {m.session, up_to, std::nullopt, m.since, session_}});
+        {.to = from.at, .message = {message{session, up_to, std::nullopt, since, session_}}});
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, const State& delta,
-                                           steady_time now, output& out) {
+template <class Peer, class Output>
+template <class Delta>
+void delta_exchange<Peer, Output>::take_in(Peer& from, std::uint64_t up_to, Delta&& delta,
+                                           steady_time now, Output& out) {
     if (!(delta <= state_)) {
+        // A delta that came in parts is freed here, before the merge makes a third copy.
+        state_type news = static_cast<Delta>(std::forward<Delta>(delta)).delta_since(state_);
         // A merge that throws may have removed elements. A repetition would not find those removes new, so they are
         // buffered for the other peers first.
-        State news = delta.delta_since(state_);
-        if (forwards_) {
+        if constexpr (!Peer::is_managed) {
             make_room();
             buffer(news, {.except = from.at});
             if (is_anybody_behind()) wake(after_interval(now));
@@ -118,4 +121,4 @@ void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, cons
     if (from.received < up_to) from.received = up_to;
 }
 
-}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// How `anti_entropy` sends deltas, probes its peers and retransmits. crdt/anti_entropy.hpp includes this header.
+// How a `delta_exchange` sends deltas, probes its peers and retransmits. crdt/anti_entropy.hpp includes this header.
 
-#include <concepts>
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -11,20 +12,21 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/random.hpp>
-#include <coterie/crdt/basic_anti_entropy.hpp>
-#include <coterie/crdt/lattice.hpp>
+#include <coterie/crdt/anti_entropy_status.hpp>
+#include <coterie/crdt/detail/delta_exchange.hpp>
 
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::tick(steady_time now, output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::tick(steady_time now, Output& out) {
     if (!due_.has_value() || now < *due_) return;
     // If a copy of an element throws, the next tick is due at once.
     std::optional<steady_time> was_due = std::exchange(due_, std::nullopt);
     const coterie::detail::scope_exit restore([&] {
         if (was_due.has_value()) due_ = was_due;
     });
-    for (peer& p : peers_) {
+    for (Peer& p : peers_) {
+        if (p.offer != 0) continue;
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
         if (!p.outgoing.has_value()) {
             if (p.must_repeat(now) || is_state_due) {
@@ -33,7 +35,7 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
                 send_news(p, now, out);
             }
         }
-        if (!p.is_answer_due()) continue;
+        if (!p.is_answer_due() || p.offer != 0) continue;
         const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
         if (now >= p.ask_at && !is_repeated_next) {
             p.ask_at = after_interval(now);
@@ -45,9 +47,9 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     forget_acknowledged();
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& out) {
-    std::optional<State> news = deltas_.join_from(p.offered, p.at);
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::send_news(Peer& p, steady_time now, Output& out) {
+    std::optional<state_type> news = deltas_.join_from(p.offered, p.at);
     if (news.has_value()) {
         ++counts_.deltas_sent;
         return send(p, *std::move(news), p.sent, now, out);
@@ -57,41 +59,73 @@ void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& o
 }
 
 /// Sends all that a peer is not known to have, under a number that nothing else has.
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::repeat(peer& p, steady_time now, output& out) {
-    // The join may throw. It comes first, or the peer's reports of the gap would be taken for outdated ones.
-    std::optional<State> missing;
-    if (!p.lacks_state())
-        missing.emplace(deltas_.join_from(p.acknowledged, p.at).value_or(State()));
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::repeat(Peer& p, steady_time now, Output& out) {
+    if (!p.lacks_state()) {
+        // The join may throw. It comes first, or the peer's reports of the gap would be taken for outdated ones.
+        state_type missing = deltas_.join_from(p.acknowledged, p.at).value_or(state_type());
+        begin_repetition(p, now);
+        ++counts_.deltas_sent;
+        send(p, std::move(missing), p.confirmed, now, out);
+        back_off(p, p.last_size / 1024);
+    } else if constexpr (!Peer::is_managed) {
+        send_state(p, state_, now, out);
+    } else if (p.offer == 0) {
+        p.offer = p.state_from = next_ + 1;
+    }
+}
+
+template <class Peer, class Output>
+template <class Delta>
+void delta_exchange<Peer, Output>::send_state(Peer& p, Delta&& state, steady_time now,
+                                              Output& out) {
+    p.offer = 0;
+    begin_repetition(p, now);
+    // The first state may still arrive, and then it lacks the deltas since that one.
+    if (!p.is_state_sent()) p.acknowledged = next_;
+    ++counts_.states_sent;
+    send(p, std::forward<Delta>(state), 0, now, out);
+    // What a managed peer lacks may be little, but finding it takes a pass over both states.
+    back_off(p, Peer::is_managed ? longest_backoff : p.last_size / 1024);
+}
+
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::begin_repetition(Peer& p, steady_time now) {
     p.repeated = ++next_;
     p.repeat_at = p.ask_at = after_interval(now);
     p.lost = 0;
     wake(p.ask_at);
-    if (missing.has_value()) {
-        ++counts_.deltas_sent;
-        return send(p, *std::move(missing), p.confirmed, now, out);
-    }
-    // The first state may still arrive, and then it lacks the deltas since that one.
-    if (!p.is_state_sent()) p.acknowledged = next_;
-    ++counts_.states_sent;
-    send(p, state_, 0, now, out);
+}
+
+/// Doubles the pause after each repetition that has had no effect, since the peer may be unable to decode it. The limit
+/// is an interval for each KiB, so small deltas still get through a lossy network quickly.
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::back_off(Peer& p, std::size_t most_intervals) const {
+    for (std::size_t i = 1; i < std::min(p.backoff, most_intervals); ++i)
+        p.repeat_at = after_interval(p.repeat_at);
+    p.backoff = std::min(2 * p.backoff, longest_backoff);
 }
 
 /// Sends a delta that goes up to the present.
-template <delta_lattice State, std::regular Address>
+template <class Peer, class Output>
 template <class Delta>
-void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t since,
-                                        steady_time now, output& out) {
+void delta_exchange<Peer, Output>::send(Peer& p, Delta&& delta, std::uint64_t since,
+                                        steady_time now, Output& out) {
+    if constexpr (Peer::is_managed) {
+        if (!p.reads(delta))
+            return send(p, p.readable(std::forward<Delta>(delta)), since, now, out);
+    }
     if (!p.is_answer_due()) p.ask_at = after_interval(now);
     p.offered = p.sent = next_;
     if (must_go_in_parts(p, delta, since, out)) return;
-    out.messages.push_back({.to = p.at,
-                            .message = {session_, next_, std::forward<Delta>(delta), since},
-                            .via = p.via()});
+    out.messages.push_back(
+        {.to = p.at,
+         .message = {message{session_, next_, std::forward<Delta>(delta), since}},
+         .via = p.via()});
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::ask(peer& p, output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::ask(Peer& p, Output& out) {
     ++p.unanswered;
     // A network may lose the same message of each round, say every third one. So rounds differ in length.
     for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
@@ -99,15 +133,16 @@ void anti_entropy<State, Address>::ask(peer& p, output& out) {
         if (p.outgoing.has_value()) {
             send_part(p, p.outgoing->probe(), p.outgoing->since(), out);
         } else {
-            out.messages.push_back(
-                {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
+            out.messages.push_back({.to = p.at,
+                                    .message = {message{session_, p.sent, state_type(), p.sent}},
+                                    .via = p.via()});
         }
     }
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_time now,
-                                             output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::on_answer(Peer& p, const message& m, steady_time now,
+                                             Output& out) {
     hear_of(p, m.receiver, now);
     p.unanswered = 0;
     if (p.outgoing.has_value()) {
@@ -118,6 +153,7 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
     if (p.confirmed < m.up_to) {
         p.confirmed = m.up_to;
         p.ask_at = after_interval(now);
+        p.end_backoff(p.ask_at);
     }
     const std::uint64_t has_before = p.is_answer_due() ? p.confirmed : p.offered;
     if (p.acknowledged < has_before) p.acknowledged = has_before;
@@ -141,16 +177,17 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
     if (!is_anybody_behind()) due_.reset();
 }
 
-template <delta_lattice State, std::regular Address>
-anti_entropy_status anti_entropy<State, Address>::status() const noexcept {
+template <class Peer, class Output>
+anti_entropy_status delta_exchange<Peer, Output>::status() const noexcept {
     anti_entropy_status now = counts_;
     now.peers = peers_.size();
     now.buffered = deltas_.size();
-    for (const peer& p : peers_) {
+    for (const Peer& p : peers_) {
         now.peers_behind += p.is_behind(next_) ? 1U : 0U;
+        now.peers_refusing += p.is_refusing() ? 1U : 0U;
         now.early += p.early.size();
     }
     return now;
 }
 
-}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -20,6 +20,7 @@
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
+#include <coterie/replication/detail/replicator/inheritance.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -29,9 +30,6 @@ expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(Change&& chan
                                                                    const update_options& options,
                                                                    steady_time now, output& out) {
     if (changes_on_stack_ > 0) return unexpected(crdt::crdt_errc::update_in_progress);
-    const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
-    if (awaits_lineage && now < drafts_until_ && !draft_.has_value()) draft_ = mesh_.state();
-
     auto delta = apply(change);
     if (!delta.has_value()) return unexpected(delta.error());
 
@@ -62,7 +60,7 @@ auto replicator<State>::apply(Change& change) -> expected<shared, crdt::crdt_err
     const auto with_id = [&](State& value) -> decltype(auto) { return change(value, own_id()); };
 
     const coterie::detail::counted_scope changing(changes_on_stack_);
-    State& value = current().value;
+    State& value = mesh_.state().value;
     crdt::detail::transaction<State> work(value);
     auto changes = crdt::detail::apply_change(work, value, with_id);
     if (!changes.has_value()) return unexpected(changes.error());
@@ -88,12 +86,13 @@ void replicator<State>::add_to_batch(shared delta) {
 /// Stores, announces and publishes the batch. It comes before all else that may store or send the state.
 template <crdt::delta_lattice State>
 void replicator<State>::commit(steady_time now, output& out) {
-    if (!batch_.has_value() || draft_.has_value()) return;
+    if (!batch_.has_value()) return;
     shared delta = *std::move(batch_);
     batch_.reset();
     const bool is_empty = delta == shared();
     if (!is_empty) {
-        move_to_lineage(delta);
+        if (!estate_.shares.empty())
+            detail::share_folder(me_, estate_.shares).fold(mesh_.state().value, delta.value);
         store(delta, out);
         announce(delta.value, out);
     }

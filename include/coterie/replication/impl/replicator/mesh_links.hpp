@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How a `delta_mesh` keeps its peers and exchanges messages with them. replication/replicator.hpp includes this header.
+//
+// A node greets a peer by requesting a report, which shows whether that peer reads version 2. If so, each side sends its
+// `link_header` whenever that changes, and again at each interval while it waits for something.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/crdt/anti_entropy_message.hpp>
+#include <coterie/crdt/anti_entropy_status.hpp>
+#include <coterie/crdt/lattice.hpp>
+#include <coterie/replication/detail/replicator/delta_mesh.hpp>
+#include <coterie/replication/detail/replicator/mesh_message.hpp>
+#include <coterie/replication/detail/replicator/peer_link.hpp>
+
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::add_peer(const std::string& name) {
+    if (find_peer(name) != nullptr) return;
+    remove_peer(name);
+    exchange_.add_peer(name).next_held = end_of_held();
+    begin_round();
+    note_peer_change();
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::remove_peer(const std::string& name) {
+    if (find_peer(name) != nullptr || absent_.contains(name)) note_peer_change();
+    exchange_.remove_peer(name);
+    absent_.erase(name);
+    if (seeds_.contains(name)) seeds_[name] = false;
+    review_at_ = steady_time::min();
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::lose_peer(const std::string& name) {
+    if (name == name_ || absent_.contains(name)) return;
+    note_versions();
+    const link* const former = find_peer(name);
+    const std::uint64_t version = former != nullptr ? former->start.version : 0;
+    remove_peer(name);
+    if (absent_.size() < most_former_peers) absent_[name] = version;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::retire_peer(const std::string& name) {
+    if (name == name_) return;
+    if (std::ranges::count_if(links(), &link::has_left) >= std::ptrdiff_t{most_former_peers})
+        remove_peer(std::string(std::ranges::find_if(links(), &link::has_left)->at));
+    add_peer(name);
+    note_peer_change();
+    link& leaver = *exchange_.find(name);
+    leaver.has_left = true;
+    // The exchange keeps and sends nothing for a peer whose state is due.
+    leaver.offer = leaver.state_from = exchange_.next() + 1;
+    leaver.outgoing.reset();
+    leaver.end_backoff({});
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::set_seeds(const std::vector<std::string>& names) {
+    std::erase_if(seeds_,
+                  [&](const auto& seed) { return std::ranges::count(names, seed.first) == 0; });
+    for (const std::string& name : names) seeds_.try_emplace(name, exchange_.find(name) == nullptr);
+    review_at_ = steady_time::min();
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::string> delta_mesh<State>::peers() const {
+    std::vector<std::string> names;
+    for (const link& p : links())
+        if (!p.has_left) names.push_back(p.at);
+    std::sort(names.begin(), names.end());
+    return names;
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::uint64_t> delta_mesh<State>::confirmed() const {
+    std::vector<std::uint64_t> positions;
+    for (const link& p : links())
+        if (!p.has_left) positions.push_back(p.position());
+    std::sort(positions.rbegin(), positions.rend());
+    return positions;
+}
+
+template <crdt::delta_lattice State>
+crdt::anti_entropy_status delta_mesh<State>::status() const noexcept {
+    crdt::anti_entropy_status counts = exchange_.status();
+    const auto left = static_cast<std::uint64_t>(std::ranges::count_if(links(), &link::has_left));
+    counts.peers -= left;
+    counts.peers_behind -= left;
+    return counts;
+}
+
+template <crdt::delta_lattice State>
+expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
+                                                                   const message& m,
+                                                                   steady_time now, output& out) {
+    link* const sender = exchange_.find(from);
+    if (sender == nullptr) return exchange_.refuse(crdt::anti_entropy_errc::unknown_peer);
+    // What an earlier start of this node lacked is not all that this one lacks. The report tells of the new session.
+    if (m.is_request() || (m.header.has_value() && m.header->receiver != exchange_.session())) {
+        send_report(*sender, progress(), out);
+        return {};
+    }
+    if (m.header.has_value()) take_header(*sender, *m.header, now);
+    if (m.report.has_value()) take_report(*sender, *m.report, now);
+    if (m.summary.has_value()) send_state(*sender, *m.summary, now, out);
+
+    expected<void, crdt::anti_entropy_errc> taken;
+    if (m.exchange.has_value()) taken = take_exchange(*sender, *m.exchange, now, out);
+    peer_start& start = sender->start;
+    if (start.number == 0) {
+        note_peer_change();
+        start.number = peer_changes_;
+    }
+    const round_response& response = start.heard.response;
+    if (start.round > 0 && response.round == start.round && response.position <= sender->received)
+        start.synced = response;
+    review_level();
+    fetch(now, out);
+    add_headers(out);
+    return taken;
+}
+
+template <crdt::delta_lattice State>
+expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
+    link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out) {
+    const bool is_part = m.part.has_value() && !m.part->is_acknowledgement;
+    // Otherwise two nodes that leave at once could hand over to each other.
+    if (own_.is_departing && (is_part || m.delta.has_value())) return {};
+
+    const bool lacked_state = from.lacks_state();
+    const auto taken = exchange_.receive(&from, m, now, out);
+    for (const auto& change : out.events) hold(from, change.event, is_part, now);
+    if (is_part && taken.has_value() && from.start.fetched > 0) extend_fetch(now);
+    most_confirmed_ = std::max(most_confirmed_, from.position());
+    if (from.start.speaks == peer_version::second)
+        most_confirmed_with_ledger_ = std::max(most_confirmed_with_ledger_, from.position());
+    // A node of 0.3.0 waits for this report, to know that it has caught up.
+    if (lacked_state && !from.lacks_state()) send_report(from, progress(), out);
+    review_at_ = std::min(review_at_, exchange_.after_interval(now));
+    return taken;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
+    exchange_.hear_of(from, header.session, now);
+    peer_start& start = from.start;
+    start.speaks = peer_version::second;
+    if (header.number <= start.heard.number) return;
+    if (header.is_departing && !start.heard.is_departing) start.version = version_;
+    if (header.wants_reply) start.is_reply_due = true;
+    start.heard = header;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::take_report(link& from, const progress_report& report, steady_time now) {
+    exchange_.hear_of(from, report.session, now);
+    from.start.report = report;
+    from.start.speaks = report.announces_version_2() ? peer_version::second : peer_version::first;
+    const auto own = report.confirmed.find(exchange_.session());
+    // Version 1 has no rounds, so the state that the peer has sent to this session stands for all of them.
+    if (!report.announces_version_2() && own != report.confirmed.end() && own->second > 0)
+        from.start.synced = {.round = ~std::uint64_t{0}, .level = data_level::heard_all};
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::tick(steady_time now, output& out) {
+    if (now >= review_at_) {
+        relay(now, now);
+        report_progress(out);
+        review_at_ = held_.empty() ? steady_time::max() : exchange_.after_interval(now);
+    }
+    review_level();
+    for (link& p : exchange_.peers()) advance_rounds(p, now);
+    exchange_.tick(now, out);
+    fetch(now, out);
+    for (link& p : exchange_.peers())
+        if (now >= time_to_talk(p)) talk(p, now, out);
+    add_headers(out);
+}
+
+template <crdt::delta_lattice State>
+steady_time delta_mesh<State>::next_deadline() const noexcept {
+    steady_time due = std::min(review_at_, fetch_until_);
+    for (const link& p : links()) due = std::min(due, time_to_talk(p));
+    return std::min(due, exchange_.next_deadline().value_or(steady_time::max()));
+}
+
+template <crdt::delta_lattice State>
+link_header delta_mesh<State>::header_for(const link& to) const noexcept {
+    link_header header = own_;
+    header.session = exchange_.session();
+    header.receiver = to.session.value_or(0);
+    header.round = to.start.round;
+    header.response = to.start.given;
+    // A node fetches before it offers, because it cannot tell its outdated rows from those that the peer lacks.
+    const bool fetches_first = may_be_far_behind_ && to.start.heard.level == data_level::complete;
+    if (to.has_id() && !fetches_first) header.offer = to.offer;
+    return header;
+}
+
+template <crdt::delta_lattice State>
+steady_time delta_mesh<State>::time_to_talk(const link& to) const noexcept {
+    constexpr steady_time at_once = steady_time::min();
+    constexpr steady_time never = steady_time::max();
+    const peer_start& start = to.start;
+    if (start.is_reply_due) return at_once;
+    if (to.has_left) return never;
+    if (start.speaks == peer_version::first && to.offer != 0) return at_once;
+    if (start.speaks != peer_version::second)
+        return start.synced.round == 0 ? start.retry_at : never;
+    if (is_round_due(to) || start.heard.round > start.given.round || header_for(to) != start.told)
+        return at_once;
+
+    const bool awaits_level = !is_complete() && start.heard.level != data_level::complete;
+    const bool awaits_response = start.heard.response.round < start.round;
+    return to.offer != 0 || awaits_response || awaits_level ? start.retry_at : never;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::talk(link& to, steady_time now, output& out) {
+    peer_start& start = to.start;
+    if (start.speaks == peer_version::first) send_state(to, {}, now, out);
+    const bool is_reply = std::exchange(start.is_reply_due, false);
+    if (!is_reply) start.retry_at = exchange_.after_interval(now);
+    if (start.speaks != peer_version::second)
+        return out.messages.push_back({.to = to.at, .message = {}});
+
+    const bool is_news = header_for(to) != start.told;
+    start.told = header_for(to);
+    const link_header request{.wants_reply = !is_reply && (!is_news || !to.has_id())};
+    out.messages.push_back({.to = to.at,
+                            .message = {.header = request},
+                            .via = is_news ? channel::stream : channel::datagram});
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::add_headers(output& out) {
+    for (auto& m : out.messages) {
+        const link& to = *exchange_.find(m.to);
+        if (to.start.speaks != peer_version::second || m.message.report.has_value()) continue;
+        link_header header = header_for(to);
+        header.number = ++last_header_;
+        header.wants_reply = m.message.header.value_or(header).wants_reply;
+        m.message.header = header;
+    }
+}
+
+template <crdt::delta_lattice State>
+std::uint64_t delta_mesh<State>::begin_stop(bool departs, steady_time now, output& out) {
+    decline_handoffs();
+    own_.is_departing = departs;
+    may_be_far_behind_ = false;
+    relay_all(now);
+    note_versions();
+    const std::uint64_t position = flush(now);
+    tick(now, out);
+    return position;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::note_versions() {
+    for (link& p : exchange_.peers())
+        if (!p.is_behind(exchange_.next()) && p.next_held == end_of_held())
+            p.start.version = version_;
+}
+
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::find_lagging() const {
+    for (const auto& [name, version] : absent_)
+        if (version < version_) return name;
+    for (const link& p : links())
+        if (!p.has_left && p.start.version < version_) return p.at;
+    return {};
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// How a `delta_mesh` fetches what it lacks, and knows that it has all. replication/replicator.hpp includes this header.
+//
+// A peer does not send its state, but offers it. This node accepts one offer at a time, by a summary of its own state. So the
+// first peer sends what is missing, and the others next to nothing.
+//
+// In a round, each peer sends all that it holds, and responds with its position. Readiness, claims and reads wait for rounds.
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <coterie/core/channel.hpp>
+#include <coterie/core/clock.hpp>
+#include <coterie/core/wire.hpp>
+#include <coterie/crdt/lattice.hpp>
+#include <coterie/replication/detail/replicator/delta_mesh.hpp>
+#include <coterie/replication/detail/replicator/mesh_message.hpp>
+#include <coterie/replication/detail/replicator/peer_link.hpp>
+#include <coterie/replication/detail/replicator/state_summary.hpp>
+
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::fetch(steady_time now, output& out) {
+    // Peers take turns, so one that cannot deliver keeps out no other.
+    const auto turn = [](const link& p) {
+        return std::pair(p.start.fetches, p.start.heard.level != data_level::complete);
+    };
+    link* source = nullptr;
+    for (link& p : exchange_.peers()) {
+        peer_start& start = p.start;
+        const bool is_under_way = p.received < start.fetched && start.heard.offer <= start.fetched;
+        if (is_under_way && now < fetch_until_) return;
+        if (std::exchange(start.fetched, 0) > 0 && start.heard.level == data_level::complete)
+            may_be_far_behind_ = false;
+        if (p.received < start.heard.offer && (source == nullptr || turn(p) < turn(*source)))
+            source = &p;
+    }
+    fetch_until_ = steady_time::max();
+    if (source == nullptr || own_.is_departing) return;
+
+    source->start.fetched = std::exchange(source->start.heard.offer, 0);
+    ++source->start.fetches;
+    extend_fetch(now);
+    state_summary summary = summarizer(exchange_.session()).summarize(state(), may_be_far_behind_);
+    if (coterie::encode(summary).size() > max_summary_) summary.clear();
+    out.messages.push_back(
+        {.to = source->at, .message = {.summary = std::move(summary)}, .via = channel::stream});
+}
+
+/// Gives the peer 30 intervals for its next message, since it may have a large state to encode.
+template <crdt::delta_lattice State>
+void delta_mesh<State>::extend_fetch(steady_time now) {
+    fetch_until_ = now;
+    for (int i = 0; i < 30; ++i) fetch_until_ = exchange_.after_interval(fetch_until_);
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::send_state(link& to, const state_summary& summary, steady_time now,
+                                   output& out) {
+    if (to.offer == 0 || to.has_left) return;
+    to.reads_parts = true;
+    to.next_held = end_of_held();
+    if (summary.empty()) return exchange_.send_state(to, std::as_const(state()), now, out);
+    exchange_.send_state(to, summarizer(to.session.value_or(0)).missing(state(), summary), now,
+                         out);
+}
+
+/// One round is in flight at a time, or a stream of reads would move its end for ever.
+template <crdt::delta_lattice State>
+bool delta_mesh<State>::is_round_due(const link& with) const noexcept {
+    const peer_start& start = with.start;
+    return start.round == start.synced.round &&
+           (start.round < wanted_round_ || start.synced.level < start.heard.level);
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::advance_rounds(link& with, steady_time now) {
+    peer_start& start = with.start;
+    if (start.speaks != peer_version::second || with.has_left) return;
+    if (is_round_due(with)) start.round = ++last_round_;
+    if (start.heard.round <= start.given.round) return;
+    relay_to(with, steady_time::max(), now);
+    start.given = {
+        .round = start.heard.round, .position = enqueue({}, with.at, now), .level = own_.level};
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::string> delta_mesh<State>::peers_before(std::uint64_t round,
+                                                         std::uint64_t position) const {
+    std::vector<std::string> names;
+    for (const link& p : links())
+        if (!p.has_left && (p.start.synced.round < round || p.position() < position))
+            names.push_back(p.at);
+    return names;
+}
+
+// The data may have moved from this peer to one that has responded already. So a round counts only among the same starts.
+template <crdt::delta_lattice State>
+void delta_mesh<State>::note_peer_change() {
+    ++peer_changes_;
+    if (!is_complete()) round_for_level_ = begin_round();
+    review_at_ = steady_time::min();
+}
+
+/// Returns a known node that is no peer, or an empty text.
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::find_unmet() const {
+    if (!absent_.empty()) return absent_.begin()->first;
+    for (const auto& [name, is_awaited] : seeds_)
+        if (is_awaited) return name;
+    return {};
+}
+
+// The peers may all be as new as this node. So unless one is complete, each node that any of them knows must respond.
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::find_awaited() const {
+    if (is_complete()) return {};
+    if (const auto late = peers_before(round_for_level_); !late.empty()) return late.front();
+    std::string awaited = find_unmet();
+    for (const link& p : links()) {
+        if (p.start.synced.level == data_level::complete) return {};
+        if (awaited.empty() && !p.has_left && p.start.synced.level == data_level::waiting)
+            awaited = "a node that " + p.at + " knows";
+    }
+    return awaited;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::review_level() {
+    if (is_complete() || std::ranges::all_of(links(), &link::has_left)) return;
+    if (find_awaited().empty()) {
+        own_.level = data_level::complete;
+        may_be_far_behind_ = false;
+    } else if (peers_before(round_for_level_).empty() && find_unmet().empty()) {
+        own_.level = data_level::heard_all;
+    }
+}
+
+}  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail
