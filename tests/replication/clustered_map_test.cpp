@@ -289,6 +289,14 @@ TEST_CASE("a founder with an old disk does not confirm the ring to empty ones", 
     check_waits(c, three_founders, "waits for the view of d");
 }
 
+TEST_CASE("empty founders wait for the contacts of a shared SWIM", "[clustered_map]") {
+    clustered_world c({"c", "d", "e"}, 3, test::seed(), {}, test::membership_by::resolver);
+    CHECK(c.read_all("c") == 0);
+    for (const char* contact : {"a", "b"}) c.start(contact);
+    c.world.run_for(seconds(10));
+    CHECK(c.read_all("c") == all_keys);
+}
+
 TEST_CASE("recipe: a first start goes on without a silent contact", "[clustered_map]") {
     clustered_world c(three_founders, 3, test::seed(), {.members = {.contacts = {"x"}}});
     CHECK(c.read_all("a") == 0);

@@ -117,6 +117,10 @@ public:
 
     /// Returns counters of packets and connections.
     [[nodiscard]] network_status network() const;
+    /// See `host`.
+    [[nodiscard]] std::vector<std::string> nodes_at_seeds() const override {
+        return seeds_.nodes();
+    }
 
 private:
     using peer_type = detail::peer<Seal>;
@@ -175,7 +179,9 @@ private:
     void on_storage_failure(const record_log_error& /*error*/) override { close_transport(); }
     void on_protocol_failure() override { close_transport(); }
     [[nodiscard]] std::string why_transport_not_ready() const override {
-        return has_met_peer_ ? "" : seeds_.describe_awaited();
+        if (has_met_peer_) return {};
+        const std::vector<std::string> silent = seeds_.nodes();
+        return silent.empty() ? "" : "the seed " + silent.front() + " has not responded";
     }
     [[nodiscard]] bool is_transport_drained(steady_time since) const override {
         return addresses_.is_idle() && streams_.is_drained(since);

@@ -83,6 +83,8 @@ public:
     /// Tells the host the address of a node. An address in the host's options wins over it.
     /// Returns: false if the text is no address.
     virtual bool learn(const std::string& peer, std::string_view address) = 0;
+    /// Returns the names of the other nodes at the host's seeds, and the address of each seed that has not responded.
+    [[nodiscard]] virtual std::vector<std::string> nodes_at_seeds() const { return {}; }
     /// Sets the handler for peers. `handler(name)` is called when a node answers for the first time, and when it has
     /// started again.
     void on_peer(callback<void(const std::string&)> handler) {

@@ -68,6 +68,8 @@ public:
     [[nodiscard]] const member_list& members() const noexcept { return swim_.members(); }
     /// See `swim`.
     [[nodiscard]] std::vector<broken_link> broken_links() const { return swim_.broken_links(); }
+    /// See `swim`.
+    [[nodiscard]] const auto& contacts() const noexcept { return swim_.contacts(); }
     /// Returns the state of this node and the counters of SWIM.
     [[nodiscard]] resolver_status status() const noexcept;
 

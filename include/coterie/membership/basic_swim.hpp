@@ -62,6 +62,8 @@ public:
 
     /// Returns all members that this node knows, with itself.
     [[nodiscard]] const member_list& members() const noexcept { return rows_; }
+    /// Returns the contacts from the options and from `join`.
+    [[nodiscard]] const auto& contacts() const noexcept { return options_.contacts; }
     /// Returns the broken links that members report: at most `max_reports` for each member that cannot be reached.
     /// Complexity: linear in the members that report one.
     [[nodiscard]] std::vector<broken_link> broken_links() const;

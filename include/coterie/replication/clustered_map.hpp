@@ -20,7 +20,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/checked.hpp>
@@ -29,6 +28,7 @@
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/member_state.hpp>
+#include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>  // IWYU pragma: keep
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/node.hpp>
@@ -117,8 +117,7 @@ private:
     static constexpr auto patient_polls = std::chrono::seconds(10) / report_interval;
 
     explicit clustered_map(host& node) : node_(&node) {}
-    void watch_contacts(const std::vector<std::string>& listed,
-                        std::map<std::string, int> polls_alive = {}) const;
+    void watch_contacts(std::map<std::string, int> polls_alive = {}) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -162,7 +161,7 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     if (!members.has_value()) return unexpected(members.error());
     cluster.members_ = *members;
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
-    cluster.watch_contacts(options.members.contacts);
+    cluster.watch_contacts();
     // A call would start the map before the program has connected its store.
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
     return cluster;
@@ -170,10 +169,14 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 
 /// Repeats itself until the view is confirmed. A contact that keeps responding only to SWIM does not run this map.
 template <class Key, replicated_value Value>
-void clustered_map<Key, Value>::watch_contacts(const std::vector<std::string>& listed,
-                                               std::map<std::string, int> polls_alive) const {
+void clustered_map<Key, Value>::watch_contacts(std::map<std::string, int> polls_alive) const {
     if (ring_->protocol().is_confirmed()) return;
+    const auto& listed =
+        node_->runs<membership::swim>("members")
+            ? node_->find<membership::swim>("members")->protocol().contacts()
+            : node_->find<membership::split_brain_resolver>("members")->protocol().contacts();
     std::set<std::string> awaited(listed.begin(), listed.end());
+    for (const std::string& name : node_->nodes_at_seeds()) awaited.insert(name);
     for (const membership::member member : members()) {
         const std::string name(member.name());
         int& polls = polls_alive[name];
@@ -181,7 +184,7 @@ void clustered_map<Key, Value>::watch_contacts(const std::vector<std::string>& l
         if (polls > patient_polls) awaited.erase(name);
     }
     ring_->call([&](ring_manager& r, steady_time, auto&) { r.set_contacts(awaited); });
-    node_->after(report_interval, [=, *this] { watch_contacts(listed, polls_alive); });
+    node_->after(report_interval, [=, *this] { watch_contacts(polls_alive); });
 }
 
 template <class Key, replicated_value Value>

@@ -171,12 +171,12 @@ public:
     [[nodiscard]] std::size_t count_tunnels() const {
         return count([](const link& l) { return l.tunnel != nullptr; });
     }
-    /// Whether a node has responded from an endpoint.
-    [[nodiscard]] bool has_session(const udp::endpoint& at) const {
+    /// Returns the node that has responded from an endpoint, or null.
+    [[nodiscard]] const peer_type* peer_at(const udp::endpoint& at) const {
         const datagram_route first = route_to(at);
         for (auto l = links_.lower_bound(first); l != links_.end() && l->first.at == first.at; ++l)
-            if (l->second.of != nullptr) return true;
-        return false;
+            if (l->second.of != nullptr) return l->second.of;
+        return nullptr;
     }
     /// Whether the newest session of a peer is with the IP address of an endpoint.
     [[nodiscard]] bool is_heard_from(const peer_type& p, const udp::endpoint& at) const {

@@ -33,7 +33,8 @@ public:
     void upkeep(steady_time now) {
         for (seed& s : seeds_) {
             const bool has_responded = std::ranges::any_of(
-                s.found, [this](const udp::endpoint& at) { return datagrams_.has_session(at); });
+                s.found,
+                [this](const udp::endpoint& at) { return datagrams_.peer_at(at) != nullptr; });
             if (has_responded) {
                 s.reaching.succeed();
                 if (now >= s.refresh_at) greet(s, now);
@@ -46,16 +47,22 @@ public:
         }
     }
 
-    /// Names a seed that may be another node. Returns: an empty text if there is none.
-    [[nodiscard]] std::string describe_awaited() const {
+    /// See `host::nodes_at_seeds`.
+    [[nodiscard]] std::vector<std::string> nodes() const {
+        const udp::endpoint own = parse_endpoint(net_.options().listen).value_or(udp::endpoint());
+        const auto is_own_family = [&](const auto& at) { return at.protocol() == own.protocol(); };
+        std::vector<std::string> names;
         for (const seed& s : seeds_) {
-            const bool leads_here =
-                !s.found.empty() &&
-                std::ranges::all_of(s.found, [this](const auto& at) { return is_own(at); });
-            if (!leads_here && s.address != net_.options().advertise)
-                return "the seed " + s.address + " has not responded";
+            if (s.address == net_.options().advertise) continue;
+            if (s.found.empty()) names.push_back(s.address);
+            for (const udp::endpoint& at : s.found) {
+                // A name such as localhost lists a node in both families, and it may listen in only one.
+                if (!is_own_family(at) && std::ranges::any_of(s.found, is_own_family)) continue;
+                const auto* const peer = datagrams_.peer_at(at);
+                if (!is_own(at, own)) names.push_back(peer != nullptr ? peer->name : s.address);
+            }
         }
-        return {};
+        return names;
     }
 
 private:
@@ -68,8 +75,8 @@ private:
 
     static constexpr std::size_t attempts_before_warning = 8;
 
-    [[nodiscard]] bool is_own(const udp::endpoint& at) const {
-        const udp::endpoint own = parse_endpoint(net_.options().listen).value_or(udp::endpoint());
+    [[nodiscard]] bool is_own(const udp::endpoint& at, const udp::endpoint& own) const {
+        if (parse_endpoint(net_.options().advertise) == at) return true;
         if (!own.address().is_unspecified() || at.port() != own.port()) return at == own;
         // A wildcard stands for the addresses of this machine, and only those can be bound.
         return detail::bind(net_.on(), {at.address(), 0}, true).has_value();
@@ -80,7 +87,8 @@ private:
         net_.resolve(s.address, [this, &s](const std::vector<udp::endpoint>& found) {
             s.found = found;
             std::vector<udp::endpoint> silent = found;
-            std::erase_if(silent, [this](const auto& at) { return datagrams_.has_session(at); });
+            std::erase_if(silent,
+                          [this](const auto& at) { return datagrams_.peer_at(at) != nullptr; });
             datagrams_.greet(s.address, silent);
         });
     }

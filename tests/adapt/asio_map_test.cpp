@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSL-1.0
+
+// A clustered map on sockets, whose nodes know each other only by seeds.
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <asio/io_context.hpp>
+
+#include <coterie/adapt/asio_host.hpp>
+#include <coterie/placement/hash_ring.hpp>
+#include <coterie/replication/clustered_map.hpp>
+#include <coterie/replication/last_writer_wins.hpp>
+#include <coterie/replication/memory_store.hpp>
+#include <coterie/replication/store_driver.hpp>
+
+#include "support/catch.hpp"
+#include "support/ports.hpp"
+#include "support/temporary_folder.hpp"
+
+using namespace coterie;
+
+TEST_CASE("the empty nodes of a first ring wait for a silent seed", "[slow]") {
+    using value = replication::last_writer_wins<std::string>;
+    using cluster = replication::clustered_map<std::string, value>;
+    const bool is_tcp_only = GENERATE(false, true);
+    const test::temporary_folder folder;
+    std::map<std::string, std::string> ports;
+    std::vector<std::string> seeds;
+    for (const char* name : {"a", "b", "c"}) {
+        ports[name] = std::to_string(test::reserve_port());
+        seeds.push_back("localhost:" + ports[name]);
+    }
+    asio::io_context io;
+    std::map<std::string, std::unique_ptr<adapt::asio_host>> nodes;
+    const auto start = [&](const std::string& name) {
+        nodes[name] = adapt::asio_host::open(io, {.name = name,
+                                                  .listen = "127.0.0.1:" + ports[name],
+                                                  .seeds = seeds,
+                                                  .directory = (folder.path() / name).string(),
+                                                  .tcp_only = is_tcp_only})
+                          .value();
+        const auto ring = placement::hash_ring::make({{.name = "a"}, {.name = "b"}}, {.copies = 2});
+        const cluster added = cluster::add(*nodes[name], "map", ring.value()).value();
+        added.map().on_event(replication::store_driver(
+            added.map(), replication::memory_store<std::string, value>()));
+    };
+    const auto why_not_ready = [&](std::chrono::seconds timeout) {
+        std::optional<std::string> reason;
+        nodes["a"]->wait_until_ready(timeout, [&](const auto& result) {
+            reason = result.has_value() ? "" : result.error().reason;
+        });
+        while (!reason.has_value()) io.run_one();
+        return *reason;
+    };
+
+    start("a");
+    start("b");
+    const std::string awaited = "map ring: waits for the view of " + seeds.back();
+    std::string reason;
+    for (int attempt = 0; attempt < 20 && reason != awaited; ++attempt)
+        reason = why_not_ready(std::chrono::seconds(3));
+    CHECK(reason == awaited);
+    start("c");
+    CHECK(why_not_ready(std::chrono::seconds(60)).empty());
+}
