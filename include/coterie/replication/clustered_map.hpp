@@ -171,10 +171,7 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
 template <class Key, replicated_value Value>
 void clustered_map<Key, Value>::watch_contacts(std::map<std::string, int> polls_alive) const {
     if (ring_->protocol().is_confirmed()) return;
-    const auto& listed =
-        node_->runs<membership::swim>("members")
-            ? node_->find<membership::swim>("members")->protocol().contacts()
-            : node_->find<membership::split_brain_resolver>("members")->protocol().contacts();
+    const auto& listed = detail::contacts_of(*node_);
     std::set<std::string> awaited(listed.begin(), listed.end());
     for (const std::string& name : node_->nodes_at_seeds()) awaited.insert(name);
     for (const membership::member member : members()) {

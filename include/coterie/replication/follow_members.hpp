@@ -64,6 +64,8 @@ template <class State>
     for (const membership::member member : **members)
         on_verdict(std::string(member.name()), member.state());
     // A contact that has not responded may be the only node with the data.
+    const std::vector<std::string>& contacts = detail::contacts_of(node);
+    options.contacts.insert(options.contacts.end(), contacts.begin(), contacts.end());
     for (const std::string& name : options.contacts)
         if (!(*members)->find(name).has_value()) on_verdict(name, membership::member_state::dead);
     detail::watch_seeds(node, replica);

@@ -3,8 +3,10 @@
 
 // Joins a protocol with the SWIM of its host, so that all protocols of a node share one.
 
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
@@ -47,6 +49,14 @@ expected<const membership::member_list*, host_error> watch_members(host& node,
     auto& swim = *node.find<membership::swim>(name);
     swim.subscribe(on_gossip);
     return &swim.protocol().members();
+}
+
+/// Returns the contacts of that SWIM, whoever has added it. Requires: `watch_members` has succeeded.
+template <class Host>
+const std::vector<std::string>& contacts_of(const Host& node) {
+    if (node.template runs<membership::swim>("members"))
+        return node.template find<membership::swim>("members")->protocol().contacts();
+    return node.template find<membership::split_brain_resolver>("members")->protocol().contacts();
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail
