@@ -297,6 +297,19 @@ TEST_CASE("empty founders wait for the contacts of a shared SWIM", "[clustered_m
     CHECK(c.read_all("c") == all_keys);
 }
 
+TEST_CASE("empty nodes do not serve by a later view from an outdated node", "[clustered_map]") {
+    clustered_world c(three_founders, 3, test::seed());
+    move_keys(c, {"a", "d", "e"});
+    c.crash("c");
+    move_keys(c, {"f", "g", "h"});
+    const clustered_world::names side{"a", "c", "d", "e"};
+    c.isolate(side);
+    c.options.members.contacts = {"f"};
+    for (const char* name : {"a", "d", "e"}) c.wipe(name);
+    for (const std::string& name : side) c.start(name);
+    check_waits(c, side, "waits for the view of f");
+}
+
 TEST_CASE("recipe: a first start goes on without a silent contact", "[clustered_map]") {
     clustered_world c(three_founders, 3, test::seed(), {.members = {.contacts = {"x"}}});
     CHECK(c.read_all("a") == 0);

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -131,6 +132,7 @@ private:
     using kind = detail::ring_message_kind;
 
     // Views and progress.
+    [[nodiscard]] bool may_adopt(const std::string& from, const ring_view& later);
     void adopt(ring_view chosen, steady_time now, output& out);
     void list_progress();
     void expire_progress(steady_time now);
@@ -180,6 +182,7 @@ private:
     std::set<std::string> recovered_from_;
     std::set<std::string> witnesses_;  // those of them that have not lost their own votes
     std::set<std::string> heard_;      // before the first record
+    std::map<std::string, std::uint64_t> later_views_;  // the numbers that nodes have sent
     std::set<std::string> silent_contacts_;
 
     detail::optional_view proposal_;

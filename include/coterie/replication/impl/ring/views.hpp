@@ -73,6 +73,21 @@ inline void ring_manager::persisted(persist_token token, steady_time /*now*/, ou
     out.events.push_back(durable_view_);
 }
 
+// A later view may be outdated too, and its nodes may have returned empty. So a node without records serves by it only on
+// the word of half its ring, or once no contact can have a later one.
+inline bool ring_manager::may_adopt(const std::string& from, const ring_view& later) {
+    const auto& ring = later.now().nodes();
+    if (last_token_ > 0 || std::ranges::count(ring, name_, &placement::node::name) == 0)
+        return true;
+    later_views_[from] = later.number();
+    const auto agrees = [&](const std::string& node) {
+        return later_views_[node] == later.number();
+    };
+    const auto agreeing = std::ranges::count_if(ring, agrees, &placement::node::name);
+    return 2 * static_cast<std::size_t>(agreeing) >= ring.size() ||
+           std::ranges::all_of(silent_contacts_, agrees);
+}
+
 inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) {
     view_ = std::move(chosen);
     vote_ = {};
@@ -101,7 +116,8 @@ inline auto ring_manager::receive(const address& from, const message& m, steady_
     if (heard_.contains(from)) silent_contacts_.erase(from);
     if (m.kind == kind::view) {
         if (!m.vote.value.has_value()) return unexpected(error::invalid_view);
-        if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
+        if (m.vote.value->number() > view_.number() && may_adopt(from, *m.vote.value))
+            adopt(*m.vote.value, now, out);
     } else if (m.number < view_.number()) {
         send(from, kind::view, {.value = view_}, out);
     } else if (m.number > view_.number()) {
