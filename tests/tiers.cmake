@@ -112,6 +112,7 @@ set(slow_files
     replication/replicated_map_mistakes
     replication/replicated_map_world
     replication/replication_mistakes
+    replication/replicator_formats
     replication/replicator_operators
     replication/replicator_quota
     replication/replicator_swarm

@@ -78,3 +78,32 @@ TEST_CASE("threads update replicators in memory, which find each other through a
     const auto at_c = handles[2].read(value_of, patience, asio::use_future).get().value();
     CHECK(std::max(at_b, at_c) == 1150);
 }
+
+TEST_CASE("new replicators are not ready while the seed with the data is silent") {
+    using counter = crdt::pn_counter<>;
+    using shared_counter = replication::replicator<counter>;
+    std::vector<std::unique_ptr<adapt::host_thread>> nodes;
+    std::vector<adapt::asio_handle<shared_counter>> handles;
+    std::vector<std::string> seeds;
+    for (const char* name : {"old", "b", "c"}) {
+        nodes.push_back(
+            adapt::host_thread::open({.name = name, .listen = "127.0.0.1:0", .seeds = seeds})
+                .value());
+        auto& node = nodes.back()->host();
+        auto& replica = *node.add("count", shared_counter()).value();
+        REQUIRE(replication::follow_members(node, replica).has_value());
+        handles.push_back(node.handle(replica));
+        seeds = {node.address()};
+    }
+    const std::chrono::seconds patience(60);
+    const auto add = [](counter& count, causality::replica_id me) { return count.increment(me); };
+    nodes[0]->host().find<shared_counter>("count")->update(add, patience, [](const auto&) {});
+    nodes[1]->start();
+    nodes[2]->start();
+    REQUIRE(handles[2].update(add, {.replicas = 2}, patience, asio::use_future).get());
+    CHECK_FALSE(handles[2].wait_until_ready(std::chrono::seconds(1), asio::use_future).get());
+
+    nodes[0]->start();
+    const auto value_of = [](const counter& count) { return count.value(); };
+    CHECK(handles[2].read(value_of, 1, patience, asio::use_future).get().value() == 2);
+}

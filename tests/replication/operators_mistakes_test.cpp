@@ -34,6 +34,13 @@ TEST_CASE("drawn actions find the mutants of the replicator's life cycle", "[slo
     CHECK(is_found("ready_when_empty", "ready without the data"));
 }
 
+TEST_CASE("drawn actions find the mutants of the replicator's handoffs and reads", "[slow]") {
+    CHECK(is_found("claim_without_witnesses", "quota exists twice"));
+    CHECK(is_found("leave_strands_quota", "quota is stranded"));
+    CHECK(is_found("read_without_round", "a read is stale"));
+    CHECK(is_found("all_inherit_shares", "a counter of the map is wrong"));
+}
+
 TEST_CASE("drawn actions find a map that is ready while it lacks keys", "[slow]") {
     CHECK(is_found<test::operated_map>("ready_with_blocked_keys", "a procedure does not end", 177));
 }

@@ -186,6 +186,20 @@ TEST_CASE("a node whose quota was reclaimed during a partition goes on under a n
     CHECK(c.holders(0) == holder_list{{"n0", 5, true}, {"n1", 195, true}, {"n2", 100, true}});
 }
 
+TEST_CASE("quota can be reclaimed after two nodes have taken each other for dead") {
+    box_offices c;
+    REQUIRE(c.leave(2).empty());
+    c.settle();
+    c.world.partition({{0}});
+    c.wait_long();
+    REQUIRE(c.reclaim(0, "n1"));
+    REQUIRE(c.reclaim(1, "n0"));
+    c.world.heal();
+    c.wait_long();
+    REQUIRE(c.reclaim(0, "n1"));
+    CHECK(c.holders(0) == holder_list{{"n0", 300, true}});
+}
+
 TEST_CASE("quota goes to a peer by its name, and follows one that has ended") {
     box_offices c;
     CHECK(c.give(0, "nobody", 1).error().reason == "nobody is no peer that has told its id");

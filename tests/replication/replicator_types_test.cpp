@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// A replicator of users' own types, and the bytes that it stores and sends.
+// A replicator of users' own types.
 
 #include <algorithm>
 #include <chrono>
@@ -25,10 +25,8 @@
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 
-#include "core/bytes.hpp"
 #include "replication/replicator_cluster.hpp"
 #include "support/catch.hpp"
-#include "support/golden.hpp"
 
 using namespace coterie;
 using causality::replica_id;
@@ -152,25 +150,6 @@ TEST_CASE("a delta above the limit of a record is stored as a snapshot") {
     next.run_on({.boot = 8, .node = "a", .has_storage = true});
     REQUIRE(next.restore(stored.covers, stored.snapshot));
     CHECK((next.state() == replica.state()));
-}
-
-TEST_CASE("the records and messages of a replicator have these bytes, for ever") {
-    shop_replicator::output out;
-    shop_replicator replica = started(1000, out);
-    REQUIRE(replica.update(test::view_pages(3), {}, {}, out));
-    replica.persisted(1, {}, out);
-    replica.tick({}, out);
-    const shop_replicator::message report{.report = {{.session = 1, .confirmed = {{2, 300}}}}};
-    out.messages.push_back({.to = "b", .message = report});
-
-    std::string lines;
-    for (const auto& request : out.records)
-        lines += "record " + test::to_hex(encode(request.record)) + '\n';
-    for (const auto& sent : out.messages) {
-        lines += "message " + test::to_hex(encode(sent.message)) + '\n';
-        CHECK((decode<shop_replicator::message>(encode(sent.message)) == sent.message));
-    }
-    CHECK(test::is_golden(lines, "replicator_golden.txt"));
 }
 
 TEST_CASE("the peers of a replicator follow SWIM, and listed ones stay") {

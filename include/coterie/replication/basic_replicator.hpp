@@ -227,6 +227,8 @@ private:
     void advance_handoffs(steady_time now, output& out);
     void review_ledger(steady_time now, output& out);
     void collect_quota(const State& news, steady_time now, output& out);
+    void grant_quota(const causality::replica_id& id, const link& heir,
+                     detail::ledger& entries) const;
     void return_to_nodes(steady_time now, output& out);
     [[nodiscard]] const link* choose_heir(std::uint64_t position) const;
     [[nodiscard]] bool holds_quota() const;

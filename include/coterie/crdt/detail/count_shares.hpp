@@ -57,7 +57,7 @@ concept shareable = counts_of<Value> != 0;
 template <shareable Value>
 struct count_share {
     std::array<std::uint64_t, counts_of<Value>> counts{};
-    /// What was counted under 6e15778 or by a replicator's lineage: one counter that is not empty, or none. An optional
+    /// What was counted under 6e15778 or by a replicator of 0.3.0: one counter that is not empty, or none. An optional
     /// would make every share much larger.
     coterie::detail::copy_on_write<Value> carried;
 

@@ -34,7 +34,9 @@ struct succession {
     /// An odd rank is only a claim, which its heir must not use yet.
     [[nodiscard]] bool is_granted() const noexcept { return has_heir() && rank % 2 == 0; }
     [[nodiscard]] succession claimed_by(const replica_id& id) const noexcept {
-        return {(rank + 1) | 1U, id};
+        // After a dispute the ranks differ, or rivals that try again would cancel each other for ever.
+        const std::uint64_t lead = rank == 0 ? 0 : hash_of(hash_key(), id, rank) % 256;
+        return {(rank + 1 + lead) | 1U, id};
     }
     [[nodiscard]] succession granted_to(const replica_id& id) const noexcept {
         return {(rank | 1U) + 1, id};
@@ -85,6 +87,15 @@ struct ledger {
         return !ids.empty() && std::ranges::all_of(ids, has_ended);
     }
 
+    /// Follows the grants and claims of a start's quota. Returns: the last heir, or the start itself if they lead back to it.
+    [[nodiscard]] replica_id holder_of(const replica_id& start) const {
+        replica_id id = start;
+        for (auto steps = starts.size(); steps > 0 && at(id).quota.has_heir(); --steps) {
+            id = at(id).quota.heir;
+            if (id == start) break;
+        }
+        return id;
+    }
     /// Returns the starts whose shares or quota have come to an heir, also by way of other heirs.
     [[nodiscard]] std::set<replica_id> ancestors(const replica_id& heir,
                                                  succession start_record::* what,

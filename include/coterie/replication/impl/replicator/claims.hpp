@@ -143,7 +143,9 @@ bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t rou
     for (const causality::replica_id& id : ended) {
         if (id == running) continue;
         const detail::start_record start = ledger().at(id);
-        if (!start.quota.has_heir()) entries.starts[id].quota = start.quota.claimed_by(me_);
+        // The two sides of a partition may have reclaimed from each other, which leaves no last heir.
+        if (start.quota.heir.id != id.id && ledger().holder_of(id) == id)
+            entries.starts[id].quota = start.quota.claimed_by(me_);
         if (!start.is_gone) entries.starts[id].is_gone = true;
     }
     if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
@@ -169,14 +171,10 @@ std::vector<quota_holder> replicator<State>::quota_holders(
         if (!start.node.empty()) names[id.id] = start.node;
 
     std::map<std::pair<std::string, bool>, std::uint64_t> sums;
-    for (const auto& [first, quota] : counter.quotas()) {
+    for (const auto& [id, quota] : counter.quotas()) {
         if (quota == 0) continue;
-        causality::replica_id id = first;
-        // The limit guards against a cycle in a faulty ledger.
-        for (auto steps = ledger().starts.size(); steps > 0 && ledger().at(id).quota.has_heir();
-             --steps)
-            id = ledger().at(id).quota.heir;
-        sums[{names[id.id], id_of(names[id.id]) == first}] += quota;
+        const std::string& name = names[ledger().holder_of(id).id];
+        sums[{name, id_of(name) == id}] += quota;
     }
     std::vector<quota_holder> holders;
     holders.reserve(sums.size());

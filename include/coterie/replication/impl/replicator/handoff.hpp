@@ -107,6 +107,15 @@ void replicator<State>::collect_quota(const State& news, steady_time now, output
     }
 }
 
+template <crdt::delta_lattice State>
+void replicator<State>::grant_quota(const causality::replica_id& id, const link& heir,
+                                    detail::ledger& entries) const {
+    if (!inheritance::has_quota) return;
+    entries.starts[id].quota = detail::succession().granted_to(heir.id());
+    // The heir may crash before its own entry arrives, and `reclaim_quota` must find it by its name.
+    entries.starts[heir.id()].node = heir.at;
+}
+
 /// Passes what a stopped node has left here to its new start.
 template <crdt::delta_lattice State>
 void replicator<State>::return_to_nodes(steady_time now, output& out) {
@@ -123,8 +132,7 @@ void replicator<State>::return_to_nodes(steady_time now, output& out) {
             entries.starts[*id].shares = start.shares.granted_to(heir);
             const bool is_uncontested =
                 start.quota.rank == 0 || start.quota == detail::succession().claimed_by(heir);
-            if (inheritance::has_quota && is_uncontested)
-                entries.starts[*id].quota = start.quota.granted_to(heir);
+            if (is_uncontested) grant_quota(*id, peer, entries);
         }
     }
     if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
@@ -185,7 +193,7 @@ std::string replicator<State>::hand_off(const stop_progress& stop, steady_time n
     detail::start_record& own = entries.starts[header_.start];
     if (heir != nullptr && has_estate()) {
         if (!has_handed_off()) own.shares = own.shares.granted_to(heir->id());
-        if (stop.is_leaving) own.quota = own.quota.granted_to(heir->id());
+        if (stop.is_leaving) grant_quota(header_.start, *heir, entries);
     }
     if (stop.is_leaving) {
         own.node = name_;
