@@ -98,7 +98,8 @@ public:
         Derived delta;
         // The difference to the value of another key would be a remove of all of that value. The whole state is a
         // valid delta too, and the merge recognises it as foreign.
-        delta.state_ = other.is_foreign(state_.store()) ? whole() : whole().since(other.state_);
+        delta.state_ =
+            other.is_foreign(state_.store()) ? state_type(whole()) : whole().since(other.state_);
         delta.state_.prepare_to_share_context();
         return delta;
     }

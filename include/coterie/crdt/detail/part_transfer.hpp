@@ -5,6 +5,7 @@
 // of a host, and a lost part costs one part. Splitting bytes, and not the value, works for every type and for a
 // single large element, and the receiver merges the delta atomically.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -57,6 +58,9 @@ public:
         const bool is_next = up_to == up_to_ && part.offset == arrived_ && !part.bytes.empty() &&
                              part.bytes.size() <= size_ - arrived_;
         if (!is_next) return false;
+        // Each step of growth leaves a freed block in the heap, so there are few steps.
+        if (const std::uint64_t needed = arrived_ + part.bytes.size(); needed > bytes_.capacity())
+            bytes_.reserve(static_cast<std::size_t>(std::min(size_, 32 * needed)));
         bytes_.insert(bytes_.end(), part.bytes.begin(), part.bytes.end());
         arrived_ += part.bytes.size();
         return arrived_ == size_;
