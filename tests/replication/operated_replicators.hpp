@@ -92,8 +92,9 @@ public:
         run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
         run_.run_for(std::chrono::seconds(3));
         run_.play([this](trace::node_id id, int /*number*/) { update(id); });
+        restart_stuck_nodes();
         // SWIM tries only now and then to reach the members that it has given up.
-        run_.run_for(std::chrono::minutes(1));
+        run_.run_for(std::chrono::seconds(70));
         run_.operators.for_each_host([this](host& node) { check(node); });
         check_quota();
         tally["restores"] += run_.operators.completed(sim::fault_kind::restore);
@@ -151,6 +152,20 @@ private:
         });
         follow_deployment(node, replica);
         check_readiness(node, model);
+    }
+
+    /// A log that has failed before the calm stops its node at the next write. And SWIM is not ready without any of its
+    /// contacts, so the last node may need a current list.
+    void restart_stuck_nodes() {
+        run_.operators.for_each_host([this](sim::host& node) { update(node.machine().id()); });
+        run_.run_for(std::chrono::seconds(1));
+        const auto& members = run_.operators.members();
+        for (const std::string& name : members) {
+            const trace::node_id id = run_.world.find(name).value_or(0);
+            const bool lacks_contacts = has_swim() && members.size() == 1 && !nodes_[name].is_ready;
+            if (lacks_contacts || run_.world.program<sim::host>(id) == nullptr)
+                run_.world.restart(id);
+        }
     }
 
     /// The operator tells each node of the new names, and of those that are gone for good.
@@ -340,6 +355,7 @@ private:
     /// After the operator has reclaimed the rest, the running nodes hold what the surviving updates leave.
     void check_quota() {
         const trace::node_id id = run_.world.find(any_member()).value_or(0);
+        if (!run_.expect(run_.world.program<sim::host>(id) != nullptr, "a member is down")) return;
         hosted<replicator>& replica = *run_.program<sim::host>(id).find<replicator>("value");
         const operated_value& value = replica.state();
         const auto stranded = [&] {

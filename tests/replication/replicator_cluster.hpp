@@ -134,6 +134,15 @@ public:
         catch_up(n);
     }
 
+    /// Adds nodes of which each has only its neighbours as peers.
+    void add_chain(trace::node_id count) {
+        on_start = [count](trace::node_id n, host& /*node*/, replica& value) {
+            if (n > 0) value.add_peer(name_of(n - 1));
+            if (n + 1 < count) value.add_peer(name_of(n + 1));
+        };
+        for (trace::node_id n = 0; n < count; ++n) add_node();
+        settle();
+    }
     /// Adds nodes that take their peers from SWIM. Each start has the other running nodes as its contacts.
     void add_members(int count) {
         on_start = [this](trace::node_id /*n*/, host& node, replica& value) {

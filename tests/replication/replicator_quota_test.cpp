@@ -26,8 +26,9 @@ using holder_list = std::vector<replication::quota_holder>;
 
 /// Three members with 100 seats each.
 struct box_offices : shop_cluster {
-    explicit box_offices(bool is_durable = true) : shop_cluster(0, {.is_durable = is_durable}) {
-        add_members(3);
+    explicit box_offices(bool is_durable = true, bool is_listed = false)
+        : shop_cluster(is_listed ? 3 : 0, {.is_durable = is_durable}) {
+        if (!is_listed) add_members(3);
         for (unsigned n = 0; n < 3; ++n)
             update(n, [](shop& s, replica_id me) { REQUIRE(s.seats.increment(me, 100)); }, 3);
     }
@@ -82,7 +83,8 @@ TEST_CASE("each node of a deployment hands its quota to a new one") {
 
 TEST_CASE("quota is not stranded if its heir leaves too") {
     box_offices c;
-    c.world.program<sim::host>(0)->leave(c.timeout, [](bool is_clean) { CHECK(is_clean); });
+    c.world.program<sim::host>(0)->leave(shop_cluster::timeout,
+                                         [](bool is_clean) { CHECK(is_clean); });
     c.world.run_for(std::chrono::milliseconds(GENERATE(range(0, 12))));
     const unsigned second = GENERATE(1U, 2U);
     REQUIRE(c.leave(second).empty());
@@ -168,7 +170,7 @@ TEST_CASE("two nodes that reclaim at once get the quota once") {
     box_offices c;
     c.world.crash(0);
     c.wait_long();
-    c.at(1).reclaim_quota("n0", c.timeout, [](const auto& done) { CHECK(done); });
+    c.at(1).reclaim_quota("n0", shop_cluster::timeout, [](const auto& done) { CHECK(done); });
     CHECK(c.reclaim(2, "n0"));
     c.settle();
     CHECK(c.quota(1) + c.quota(2) == 300);
@@ -210,4 +212,71 @@ TEST_CASE("quota goes to a peer by its name, and follows one that has ended") {
     c.world.heal();
     c.wait_long();
     CHECK(c.holders(0) == holder_list{{"n0", 70, true}, {"n2", 230, true}});
+}
+
+TEST_CASE("an heir gets back what it gives to the node that has left") {
+    box_offices c(true, /*is_listed=*/true);
+    REQUIRE(c.leave(0).empty());
+    c.settle();
+    const unsigned heir = c.quota(1) == 200 ? 1 : 2;
+    REQUIRE(c.give(heir, "n0", 30));
+    CHECK(c.quota(heir) == 200);
+}
+
+TEST_CASE("quota is not returned to an earlier start than the one that has stopped") {
+    box_offices c(true, /*is_listed=*/true);
+    c.world.cut(0, 1);
+    c.world.cut(1, 0);
+    c.world.restart(0);
+    c.settle();
+    REQUIRE(c.stop(0).empty());
+    REQUIRE(c.stop(2).empty());
+    c.world.heal();
+    c.world.restart(0);
+    c.world.restart(2);
+    c.settle();
+    CHECK(c.quota(0) == 100);
+}
+
+TEST_CASE("a node that has stopped needs neither its directory nor its heir for its quota") {
+    box_offices c;
+    REQUIRE(c.stop(0).empty());
+    c.world.restart(1);
+    c.world.restart(2);
+    c.restore(0, {});
+    c.wait_long();
+    CHECK(c.quota(0) == 100);
+}
+
+TEST_CASE("a reclaim that has timed out goes on, also if the node returns") {
+    box_offices c;
+    c.world.crash(0);
+    c.world.crash(1);
+    c.wait_long();
+    CHECK(c.reclaim(2, "n0").error().is_indeterminate);
+    c.world.restart(0);
+    c.world.restart(1);
+    c.wait_long();
+    CHECK(c.holders(2) == holder_list{{"n1", 100, true}, {"n2", 200, true}});
+}
+
+TEST_CASE("one reclaim frees all nodes from a witness that has never responded") {
+    box_offices c;
+    c.at(0).add_peer("x");
+    c.settle();
+    c.world.restart(0);
+    c.settle();
+    CHECK(c.quota(0) == 0);
+    REQUIRE(c.reclaim(1, "x"));
+    c.settle();
+    CHECK(c.quota(0) == 100);
+}
+
+TEST_CASE("a reclaim waits for a node that is no peer") {
+    shop_cluster c(0);
+    c.add_chain(4);
+    c.world.crash(0);
+    CHECK_FALSE(
+        c.complete([&](auto done) { c.at(3).reclaim_quota("n0", shop_cluster::timeout, done); }));
+    CHECK(c.at(3).protocol().awaited_nodes() == std::vector<std::string>{"n1"});
 }

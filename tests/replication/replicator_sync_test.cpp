@@ -223,3 +223,29 @@ TEST_CASE("a read of two replicas sees what two of three have, and survives its 
     CHECK(read(throwing, 2).error().reason == "closed");
     cluster.update(2, test::add_item(8), 2);
 }
+
+TEST_CASE("a restarted node reads from two replicas while the third is down") {
+    shop_cluster cluster(3);
+    cluster.update(1, test::add_item(7), 3);
+    cluster.world.crash(2);
+    cluster.restore(0, {});
+    const auto has_item = [](const shop& s) { return s.items.contains(7); };
+    const auto read = [&](auto done) {
+        cluster.at(0).read(has_item, 2, shop_cluster::timeout, done);
+    };
+    CHECK(cluster.complete<bool>(read).value());
+    CHECK_FALSE(cluster.status(0).is_caught_up);
+}
+
+TEST_CASE("empty nodes in a chain wait for its far end") {
+    shop_cluster chain(0);
+    chain.add_chain(5);
+    chain.update(4, test::add_item(7));
+    chain.world.crash(4);
+    for (unsigned n = 0; n < 4; ++n) chain.restore(n, {});
+    chain.settle();
+    for (unsigned n = 0; n < 4; ++n) CHECK_FALSE(chain.status(n).is_caught_up);
+    chain.world.restart(4);
+    chain.catch_up(0);
+    CHECK(chain.state(0).items.contains(7));
+}

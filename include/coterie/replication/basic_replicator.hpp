@@ -116,13 +116,14 @@ public:
     /// Removes a peer. Readiness, stops and claims wait no more for it, also if it is a contact, a seed or a failed member.
     void remove_peer(const std::string& name) {
         mesh_.remove_peer(name);
+        mesh_.stop_awaiting(name);
         header_.witnesses.erase(name);
         are_peers_changed_ = true;
     }
     /// Removes a peer that does not respond. It still counts as a node that may have updates, or lack some.
     void lose_peer(const std::string& name) {
-        if (ledger().is_gone(name)) return remove_peer(name);
         mesh_.lose_peer(name);
+        forget_gone_nodes();
         are_peers_changed_ = true;
     }
     /// Removes a peer that leaves. Its last updates are still taken and acknowledged.
@@ -130,9 +131,10 @@ public:
         mesh_.retire_peer(name);
         // A node that has only left SWIM may return with its disk, but one of 0.3.0 has no other way to leave.
         if (ledger().starts_of(name).empty()) header_.witnesses.erase(name);
+        forget_gone_nodes();
         are_peers_changed_ = true;
     }
-    /// Takes the result of `host::nodes_at_seeds`. Readiness waits for these nodes as it does for lost peers.
+    /// Sets the contacts, and the result of `host::nodes_at_seeds`. Readiness waits for these even if they have left once.
     void set_seeds(const std::vector<std::string>& names) { mesh_.set_seeds(names); }
 
     /// Takes the name of the node, its boot number and its limits.
@@ -157,7 +159,7 @@ public:
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// See `host::wait_until_ready`. A node is ready once it has merged the state of each node that it knows of.
     ///
-    /// It does without a lost peer if another peer is ready.
+    /// It does without a node that does not respond if another peer is ready.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// Returns whether all own updates are sent. On a node in memory, a peer must also have acknowledged them.
     [[nodiscard]] bool may_stop_host() const;
@@ -177,6 +179,8 @@ private:
     struct estate {
         std::set<causality::replica_id> shares;
         std::set<causality::replica_id> parked;  // those of `shares` whose nodes may start again
+        std::uint64_t parked_after = 0;          // so many changes of the peers
+        std::uint64_t parked_round = 0;
         std::set<causality::replica_id> quota;
         std::set<causality::replica_id> claims;
         std::uint64_t claim_position = 0;
@@ -195,7 +199,7 @@ private:
     [[nodiscard]] bool has_estate() const noexcept {
         return options_.takes_over && (inheritance::has_shares || inheritance::has_quota);
     }
-    [[nodiscard]] bool is_caught_up() const noexcept {
+    [[nodiscard]] bool is_ready() const noexcept {
         return ready_at_.has_value() && *ready_at_ <= durable_;
     }
     [[nodiscard]] bool has_handed_off() const noexcept { return me_ != header_.start; }
@@ -239,6 +243,8 @@ private:
         const std::string& name) const;
     void claim_earlier_starts(steady_time now, output& out);
     void note_ledger_change(const detail::ledger& entries);
+    void forget_gone_nodes();
+    void add_witnesses(const detail::ledger& entries);
     void add_witness(const std::string& name) {
         if (inheritance::has_quota && name != name_) header_.witnesses.insert(name);
     }
@@ -275,6 +281,7 @@ private:
     bool is_ledger_changed_ = false;
     steady_time alone_until_;  // the largest time once it has passed
     bool has_data_ = false;
+    bool has_heard_peers_ = false;
     // The node is ready once this record is durable.
     std::optional<persist_token> ready_at_;
 };

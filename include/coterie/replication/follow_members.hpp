@@ -26,13 +26,15 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 namespace detail {
 
-/// Tells a replicator which seeds have responded, until it has caught up.
+/// Tells a replicator of the contacts and the seeds, until it has caught up.
 template <class State>
 void watch_seeds(host& node, hosted<replicator<State>>& replica) {
     if (replica.protocol().status().is_caught_up) return;
-    const std::vector<std::string> names = node.nodes_at_seeds();
+    const std::vector<std::string> seeds = node.nodes_at_seeds();
+    std::vector<std::string> names = detail::contacts_of(node);
+    names.insert(names.end(), seeds.begin(), seeds.end());
     replica.call([&](replicator<State>& r, auto /*now*/, auto& /*out*/) { r.set_seeds(names); });
-    if (names.empty()) return;
+    if (seeds.empty()) return;
     node.after(std::chrono::milliseconds(100), [&] { detail::watch_seeds(node, replica); });
 }
 

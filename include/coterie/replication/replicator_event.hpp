@@ -34,7 +34,7 @@ struct quota_holder {
 /// The state of a replicator and its counters since the start, for monitoring.
 struct replicator_status {
     bool is_durable = false;  ///< whether this node stores the value
-    /// whether it has got the cluster's data since its start, as `host::wait_until_ready` tells
+    /// whether it is ready, and has merged the state of each peer since its start
     bool is_caught_up = false;
     std::uint64_t updates = 0;  ///< updates that this node has applied
     std::uint64_t waiting = 0;  ///< updates that wait for a tick or other replicas

@@ -81,6 +81,9 @@ public:
     void retire_peer(const std::string& name);
     /// Sets the nodes that the host is to meet, by their names or addresses.
     void set_seeds(const std::vector<std::string>& names);
+    void stop_awaiting(const std::string& seed) {
+        if (seeds_.contains(seed)) seeds_[seed] = false;
+    }
     [[nodiscard]] std::span<const link> links() const noexcept { return exchange_.peers(); }
     [[nodiscard]] const link* find_peer(const std::string& name) const {
         const auto found = std::ranges::find(links(), name, &link::at);
@@ -180,7 +183,7 @@ private:
     void send_state(link& to, const state_summary& summary, steady_time now, output& out);
     [[nodiscard]] bool is_round_due(const link& with) const noexcept;
     void advance_rounds(link& with, steady_time now);
-    [[nodiscard]] std::string find_unmet() const;
+    [[nodiscard]] std::string find_unheard() const;
     void review_level();
 
     std::string name_;

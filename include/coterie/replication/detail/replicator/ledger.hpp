@@ -33,13 +33,14 @@ struct succession {
     [[nodiscard]] bool has_heir() const noexcept { return heir != replica_id(); }
     /// An odd rank is only a claim, which its heir must not use yet.
     [[nodiscard]] bool is_granted() const noexcept { return has_heir() && rank % 2 == 0; }
-    [[nodiscard]] succession claimed_by(const replica_id& id) const noexcept {
-        // After a dispute the ranks differ, or rivals that try again would cancel each other for ever.
-        const std::uint64_t lead = rank == 0 ? 0 : hash_of(hash_key(), id, rank) % 256;
-        return {(rank + 1 + lead) | 1U, id};
+    [[nodiscard]] static succession claimed_by(const replica_id& id) noexcept { return {1, id}; }
+    /// An operator's claim beats that of a directory. Its rank varies, or two that try again would cancel each other for ever.
+    [[nodiscard]] succession reclaimed_by(const replica_id& id) const noexcept {
+        return {(rank + 2 + hash_of(hash_key(), id, rank) % 64) | 1U, id};
     }
+    /// A grant beats the claims that were made without knowing of it.
     [[nodiscard]] succession granted_to(const replica_id& id) const noexcept {
-        return {(rank | 1U) + 1, id};
+        return {(rank | 1023U) + 1, id};
     }
 
     /// Rivals, such as two copies of one directory, cancel each other.

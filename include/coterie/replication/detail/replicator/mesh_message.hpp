@@ -39,7 +39,9 @@ struct progress_report {
 /// How sure a start is that it has the cluster's data. It never falls.
 enum class data_level : std::uint8_t {
     waiting,
-    heard_all,  // It has the state of each node that it knows, but those may still be waiting.
+    // It has the state of each node that it knows. Each further level says so of the nodes one more hop away.
+    heard_all,
+    almost_complete = 31,
     complete,
 };
 

@@ -31,6 +31,7 @@ struct peer_start {
     link_header told;
     bool is_reply_due = false;
     steady_time retry_at = steady_time::min();
+    std::uint64_t retries = 0;  // since its last message
 
     std::uint64_t round = 0;  // the last in which this node has asked it
     round_response synced;    // the last response whose deltas have all arrived
@@ -62,6 +63,9 @@ struct peer_link : crdt::detail::sync_peer<shared_state<State>, std::string> {
     /// Returns the number before which the peer has all deltas.
     [[nodiscard]] std::uint64_t position() const noexcept {
         return this->lacks_state() ? 0 : this->confirmed;
+    }
+    [[nodiscard]] bool seems_down() const noexcept {
+        return start.retries >= 30 || this->is_silent();
     }
     [[nodiscard]] bool has_id() const noexcept { return start.heard.number > 0 && !has_left; }
     /// Requires: has_id().

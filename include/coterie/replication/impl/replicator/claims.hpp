@@ -39,7 +39,7 @@ void replicator<State>::register_start(const causality::replica_id& previous, st
     // A copy of another node's directory gives no claim.
     if (inheritance::has_quota && options_.takes_over && previous != me_ &&
         ledger().at(previous).node == name_)
-        entries.starts[previous].quota = detail::succession().claimed_by(me_);
+        entries.starts[previous].quota = detail::succession::claimed_by(me_);
     write_ledger(std::move(entries), now, out);
 }
 
@@ -55,14 +55,24 @@ std::set<causality::replica_id> replicator<State>::unregistered_starts(
     return ids;
 }
 
-/// 0.3.0 has not recorded which directory a start ran on, so its quota goes by the name.
+/// Quota goes by the name for a start of 0.3.0, which has not recorded its directory. So it does for one that has stopped, in case
+/// that its heir has crashed.
 template <crdt::delta_lattice State>
 void replicator<State>::claim_earlier_starts(steady_time now, output& out) {
-    if (!options_.takes_over) return;
+    if (!inheritance::has_quota || !options_.takes_over) return;
     detail::ledger entries;
     for (const causality::replica_id& id : unregistered_starts(name_))
-        entries.starts[id].quota = detail::succession().claimed_by(me_);
+        entries.starts[id].quota = detail::succession::claimed_by(me_);
+    for (const causality::replica_id& id : ledger().starts_of(name_))
+        if (ledger().at(id).shares.has_heir() && ledger().at(id).quota.rank == 0)
+            entries.starts[id].quota = detail::succession::claimed_by(me_);
     if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::add_witnesses(const detail::ledger& entries) {
+    for (const auto& [id, start] : entries.starts)
+        if (!start.node.empty() && !start.is_gone) add_witness(start.node);
 }
 
 /// Keeps the witnesses and the absent nodes current. It comes before the entries are stored, so that one record has both.
@@ -71,8 +81,12 @@ void replicator<State>::note_ledger_change(const detail::ledger& entries) {
     if (entries.starts.empty()) return;
     is_ledger_changed_ = true;
     // A member that has joined since a backup is unknown to the directory.
-    for (const auto& [id, start] : entries.starts)
-        if (follows_members_ && !start.node.empty()) add_witness(start.node);
+    if (follows_members_) add_witnesses(entries);
+    forget_gone_nodes();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::forget_gone_nodes() {
     const auto is_gone = [this](const std::string& name) { return ledger().is_gone(name); };
     std::erase_if(header_.witnesses, is_gone);
     for (const auto& [name, version] : std::map(mesh_.absent()))
@@ -87,6 +101,9 @@ void replicator<State>::review_claims(steady_time now) {
     if (!std::ranges::includes(estate_.claims, claims)) {
         estate_.claim_position = mesh_.flush(now);
         estate_.claim_round = 0;
+        // Without SWIM, another node may have had other peers than this one.
+        const auto is_foreign = [this](const auto& id) { return id.id != me_.id; };
+        if (!follows_members_ && std::ranges::any_of(claims, is_foreign)) add_witnesses(ledger());
     }
     estate_.claims = std::move(claims);
 }
@@ -129,23 +146,24 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
 template <crdt::delta_lattice State>
 bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
                                       output& out) {
-    const bool is_peer = mesh_.find_peer(name) != nullptr;
-    if (!is_peer) remove_peer(name);
+    if (mesh_.find_peer(name) == nullptr) remove_peer(name);
+    // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
+    const auto has_rounds = [](const link& peer) { return peer.has_left || peer.has_id(); };
+    if (!std::ranges::all_of(mesh_.links(), has_rounds)) return false;
     // Only a response shows that the start of a peer is running, and must be spared.
     if (has_handed_off() || !has_data_ || !mesh_.peers_before(round).empty()) return false;
     const std::optional<causality::replica_id> running = id_of(name);
-    // A node of 0.3.0 does not tell its id, and takes the quota of its name by itself.
-    if (is_peer && !running.has_value()) return true;
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
+    // The node may be a witness without any entry, and the others must learn that it is gone.
+    if (ended.empty() && !running.has_value()) ended.insert({detail::id_of_node(name), 0});
     detail::ledger entries;
     for (const causality::replica_id& id : ended) {
         if (id == running) continue;
         const detail::start_record start = ledger().at(id);
         // The two sides of a partition may have reclaimed from each other, which leaves no last heir.
-        if (start.quota.heir.id != id.id && ledger().holder_of(id) == id)
-            entries.starts[id].quota = start.quota.claimed_by(me_);
+        if (ledger().holder_of(id) == id) entries.starts[id].quota = start.quota.reclaimed_by(me_);
         if (!start.is_gone) entries.starts[id].is_gone = true;
     }
     if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);

@@ -13,6 +13,7 @@
 // Without a handoff, the shares of a start stay for ever, and claims.hpp says who gets its quota.
 // Source: Almeida and Baquero, "Scalable Eventually Consistent Counters over Unreliable Networks", arXiv:1307.3207.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -57,6 +58,7 @@ void replicator<State>::advance_handoffs(steady_time now, output& out) {
         has_data_ = true;
         claim_earlier_starts(now, out);
     }
+    has_heard_peers_ = has_heard_peers_ || (has_data_ && mesh_.peers_before(1).empty());
     do {
         if (std::exchange(is_ledger_changed_, false)) review_ledger(now, out);
         if (!is_ledger_changed_) return_to_nodes(now, out);
@@ -73,10 +75,14 @@ void replicator<State>::review_ledger(steady_time now, output& out) {
     if (is_fenced || ledger().is_gone(name_)) return register_start({}, now, out);
 
     estate_.shares = ledger().ancestors(me_, &detail::start_record::shares);
-    estate_.parked.clear();
+    const auto were_parked = std::exchange(estate_.parked, {});
     for (const causality::replica_id& id : estate_.shares) {
         const detail::start_record start = ledger().at(id);
         if (!start.is_gone && start.shares.heir.id != id.id) estate_.parked.insert(id);
+    }
+    if (!std::ranges::includes(were_parked, estate_.parked)) {
+        estate_.parked_after = mesh_.peer_changes();
+        estate_.parked_round = mesh_.begin_round();
     }
     // A replica with a fold and without the final counts before it would count an older share twice.
     if (!estate_.shares.empty()) mesh_.relay_all(now);
@@ -122,16 +128,19 @@ void replicator<State>::return_to_nodes(steady_time now, output& out) {
     if (estate_.parked.empty()) return;
     detail::ledger entries;
     for (const link& peer : mesh_.links()) {
-        if (!peer.accepts_handoff()) continue;
+        // A start that was last heard before the handoff came may be older than the one that has stopped.
+        const bool is_current = peer.start.number > estate_.parked_after ||
+                                peer.start.synced.round >= estate_.parked_round;
+        if (!peer.accepts_handoff() || !is_current) continue;
         const causality::replica_id heir = peer.id();
+        // A late message can bring back a start that has ended.
+        if (ledger().at(heir).shares.rank > 0 || ledger().at(heir).quota.rank > 0) continue;
         auto id = estate_.parked.lower_bound({heir.id, 0});
         for (; id != estate_.parked.end() && id->id == heir.id; ++id) {
-            // This node may have the handoff of that start from a relay, and no word of its stop.
-            if (ledger().at(heir).shares.rank > 0) break;
             const detail::start_record start = ledger().at(*id);
             entries.starts[*id].shares = start.shares.granted_to(heir);
             const bool is_uncontested =
-                start.quota.rank == 0 || start.quota == detail::succession().claimed_by(heir);
+                start.quota.rank == 0 || start.quota == detail::succession::claimed_by(heir);
             if (is_uncontested) grant_quota(*id, peer, entries);
         }
     }
@@ -144,7 +153,7 @@ auto replicator<State>::choose_heir(std::uint64_t position) const -> const link*
     const link* best = nullptr;
     std::size_t least = 0;
     for (const link& peer : mesh_.links()) {
-        if (!peer.accepts_handoff() || peer.is_silent() || peer.position() < position) continue;
+        if (!peer.accepts_handoff() || peer.seems_down() || peer.position() < position) continue;
         const causality::replica_id heir = peer.id();
         std::size_t handoffs = 0;
         for (const auto& [id, start] : ledger().starts)

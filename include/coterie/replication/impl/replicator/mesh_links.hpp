@@ -29,6 +29,7 @@ template <crdt::delta_lattice State>
 void delta_mesh<State>::add_peer(const std::string& name) {
     if (find_peer(name) != nullptr) return;
     remove_peer(name);
+    stop_awaiting(name);
     exchange_.add_peer(name).next_held = end_of_held();
     begin_round();
     note_peer_change();
@@ -39,7 +40,6 @@ void delta_mesh<State>::remove_peer(const std::string& name) {
     if (find_peer(name) != nullptr || absent_.contains(name)) note_peer_change();
     exchange_.remove_peer(name);
     absent_.erase(name);
-    if (seeds_.contains(name)) seeds_[name] = false;
     review_at_ = steady_time::min();
 }
 
@@ -57,7 +57,7 @@ template <crdt::delta_lattice State>
 void delta_mesh<State>::retire_peer(const std::string& name) {
     if (name == name_) return;
     if (std::ranges::count_if(links(), &link::has_left) >= std::ptrdiff_t{most_former_peers})
-        remove_peer(std::string(std::ranges::find_if(links(), &link::has_left)->at));
+        exchange_.remove_peer(std::string(std::ranges::find_if(links(), &link::has_left)->at));
     add_peer(name);
     note_peer_change();
     link& leaver = *exchange_.find(name);
@@ -72,7 +72,8 @@ template <crdt::delta_lattice State>
 void delta_mesh<State>::set_seeds(const std::vector<std::string>& names) {
     std::erase_if(seeds_,
                   [&](const auto& seed) { return std::ranges::count(names, seed.first) == 0; });
-    for (const std::string& name : names) seeds_.try_emplace(name, exchange_.find(name) == nullptr);
+    for (const std::string& name : names)
+        seeds_.try_emplace(name, name != name_ && exchange_.find(name) == nullptr);
     review_at_ = steady_time::min();
 }
 
@@ -107,6 +108,12 @@ template <crdt::delta_lattice State>
 expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
                                                                    const message& m,
                                                                    steady_time now, output& out) {
+    // An absent node may have left SWIM before this one met it, and still have updates to hand over.
+    if (is_complete() && absent_.contains(from) && exchange_.find(from) == nullptr) {
+        auto still_absent = absent_.extract(from);
+        retire_peer(from);
+        absent_.insert(std::move(still_absent));
+    }
     link* const sender = exchange_.find(from);
     if (sender == nullptr) return exchange_.refuse(crdt::anti_entropy_errc::unknown_peer);
     // What an earlier start of this node lacked is not all that this one lacks. The report tells of the new session.
@@ -121,6 +128,7 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::st
     expected<void, crdt::anti_entropy_errc> taken;
     if (m.exchange.has_value()) taken = take_exchange(*sender, *m.exchange, now, out);
     peer_start& start = sender->start;
+    start.retries = 0;
     if (start.number == 0) {
         note_peer_change();
         start.number = peer_changes_;
@@ -173,7 +181,7 @@ void delta_mesh<State>::take_report(link& from, const progress_report& report, s
     const auto own = report.confirmed.find(exchange_.session());
     // Version 1 has no rounds, so the state that the peer has sent to this session stands for all of them.
     if (!report.announces_version_2() && own != report.confirmed.end() && own->second > 0)
-        from.start.synced = {.round = ~std::uint64_t{0}, .level = data_level::heard_all};
+        from.start.synced = {.round = ~std::uint64_t{0}, .level = data_level::almost_complete};
 }
 
 template <crdt::delta_lattice State>
@@ -207,7 +215,8 @@ link_header delta_mesh<State>::header_for(const link& to) const noexcept {
     header.round = to.start.round;
     header.response = to.start.given;
     // A node fetches before it offers, because it cannot tell its outdated rows from those that the peer lacks.
-    const bool fetches_first = may_be_far_behind_ && to.start.heard.level == data_level::complete;
+    const bool fetches_first =
+        may_be_far_behind_ && to.received == 0 && to.start.heard.level == data_level::complete;
     if (to.has_id() && !fetches_first) header.offer = to.offer;
     return header;
 }
@@ -235,6 +244,7 @@ void delta_mesh<State>::talk(link& to, steady_time now, output& out) {
     peer_start& start = to.start;
     if (start.speaks == peer_version::first) send_state(to, {}, now, out);
     const bool is_reply = std::exchange(start.is_reply_due, false);
+    if (now >= start.retry_at) ++start.retries;
     if (!is_reply) start.retry_at = exchange_.after_interval(now);
     if (start.speaks != peer_version::second)
         return out.messages.push_back({.to = to.at, .message = {}});

@@ -108,38 +108,52 @@ void delta_mesh<State>::note_peer_change() {
     review_at_ = steady_time::min();
 }
 
-/// Returns a known node that is no peer, or an empty text.
+/// Returns a known node whose state has not arrived, or an empty text.
 template <crdt::delta_lattice State>
-std::string delta_mesh<State>::find_unmet() const {
+std::string delta_mesh<State>::find_unheard() const {
+    if (const auto late = peers_before(round_for_level_); !late.empty()) return late.front();
     if (!absent_.empty()) return absent_.begin()->first;
     for (const auto& [name, is_awaited] : seeds_)
         if (is_awaited) return name;
     return {};
 }
 
-// The peers may all be as new as this node. So unless one is complete, each node that any of them knows must respond.
 template <crdt::delta_lattice State>
 std::string delta_mesh<State>::find_awaited() const {
     if (is_complete()) return {};
-    if (const auto late = peers_before(round_for_level_); !late.empty()) return late.front();
-    std::string awaited = find_unmet();
-    for (const link& p : links()) {
-        if (p.start.synced.level == data_level::complete) return {};
-        if (awaited.empty() && !p.has_left && p.start.synced.level == data_level::waiting)
-            awaited = "a node that " + p.at + " knows";
-    }
-    return awaited;
+    std::string unheard = find_unheard();
+    if (!unheard.empty()) return unheard;
+    for (const link& p : links())
+        if (!p.has_left && p.start.synced.level <= own_.level)
+            return "a node that " + p.at + " knows";
+    return peers().empty() ? "" : "its peers";
 }
 
+// The peers may all be as new as this node. So unless one is complete, each node that any of them knows must respond.
 template <crdt::delta_lattice State>
 void delta_mesh<State>::review_level() {
     if (is_complete() || std::ranges::all_of(links(), &link::has_left)) return;
-    if (find_awaited().empty()) {
-        own_.level = data_level::complete;
-        may_be_far_behind_ = false;
-    } else if (peers_before(round_for_level_).empty() && find_unmet().empty()) {
-        own_.level = data_level::heard_all;
+    data_level lowest = data_level::almost_complete;
+    bool has_complete_peer = false;
+    for (const link& p : links()) {
+        if (p.has_left) continue;
+        const bool is_late = p.start.synced.round < round_for_level_;
+        if (is_late && p.seems_down()) continue;
+        if (is_late) return;
+        lowest = std::min(lowest, p.start.synced.level);
+        has_complete_peer = has_complete_peer || p.start.synced.level == data_level::complete;
     }
+    if (!has_complete_peer && !find_unheard().empty()) return;
+
+    const auto knows_same_nodes = [own = progress().nodes](const link& p) {
+        return p.has_left || (p.start.report.has_value() && p.start.report->nodes == own);
+    };
+    const bool is_mesh_heard =
+        lowest >= data_level::heard_all && std::ranges::all_of(links(), knows_same_nodes);
+    const auto next = static_cast<data_level>(static_cast<int>(lowest) + 1);
+    own_.level =
+        has_complete_peer || is_mesh_heard ? data_level::complete : std::max(own_.level, next);
+    if (is_complete()) may_be_far_behind_ = false;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -167,7 +167,7 @@ std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
 template <crdt::delta_lattice State>
 replicator_status replicator<State>::status() const noexcept {
     return {.is_durable = log_.has_value(),
-            .is_caught_up = is_caught_up(),
+            .is_caught_up = is_ready() && has_heard_peers_,
             .updates = last_update_,
             .waiting = waiting_.size() + peers_wanted_.size(),
             .relayed = mesh_.relayed(),
@@ -221,7 +221,7 @@ bool replicator<State>::is_claim_about_to_end() const noexcept {
     if (estate_.claims.empty() || !mesh_.absent().empty()) return false;
     const auto is_peer = [this](const auto& name) { return mesh_.find_peer(name) != nullptr; };
     const auto responds = [](const link& p) {
-        return p.has_left || !(p.is_refusing() || p.is_silent());
+        return p.has_left || !(p.is_refusing() || p.seems_down());
     };
     return std::ranges::all_of(header_.witnesses, is_peer) &&
            std::ranges::all_of(mesh_.links(), responds);
@@ -233,7 +233,7 @@ std::string replicator<State>::why_not_ready(steady_time /*since*/, steady_time 
     if (!awaited.empty()) return "waits for the state of " + awaited + ", or for remove_peer";
     advance_handoffs(now, out);
     // The first node of a cluster need not wait until it is sure to be alone.
-    if (!has_data_ || is_caught_up()) return {};
+    if (!has_data_ || is_ready()) return {};
     return ready_at_.has_value() ? "the state is not stored yet"
                                  : "its claim to quota has not reached all peers";
 }

@@ -7,6 +7,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <type_traits>
 #include <utility>
 
@@ -90,11 +91,12 @@ void replicator<State>::commit(steady_time now, output& out) {
     shared delta = *std::move(batch_);
     batch_.reset();
     const bool is_empty = delta == shared();
+    std::shared_ptr<const State> change;
     if (!is_empty) {
         if (!estate_.shares.empty())
             detail::share_folder(me_, estate_.shares).fold(mesh_.state().value, delta.value);
         store(delta, out);
-        announce(delta.value, out);
+        change = announce(delta.value, out);
     }
     const bool is_awaited =
         std::ranges::any_of(peers_wanted_, [](std::size_t wanted) { return wanted > 0; });
@@ -110,6 +112,7 @@ void replicator<State>::commit(steady_time now, output& out) {
         }
     }
     peers_wanted_.clear();
+    if (change != nullptr) collect_quota(*change, now, out);
 }
 
 template <crdt::delta_lattice State>
