@@ -8203,6 +8203,8 @@ struct anti_entropy_status {
     std::uint64_t parts_sent = 0;
     std::uint64_t refused_parts = 0;
 
+    std::uint64_t peers_refusing = 0;
+
     void append_to(std::string& out) const;
 
     friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
@@ -8222,6 +8224,7 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     append_field(out, "refused_reused_dot", refused_reused_dot);
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
+    if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);
 }
 
 }
@@ -8497,6 +8500,11 @@ struct container_access {
         }
     }
 
+    template <class Value, class Keep>
+    [[nodiscard]] static Value select(const Value& value, const Keep& keep) {
+        return value.select(keep);
+    }
+
     template <class Value>
     static void compact(Value& value) {
         if constexpr (has_journal<Value> && requires { value.compact(); }) value.compact();
@@ -8735,14 +8743,25 @@ private:
     }
 
     void join_range(std::size_t begin, std::size_t end) {
-        if (begin == end) return;
-        entry& joined = entries_[begin];
-        for (std::size_t i = begin + 1; i < end; ++i) {
-            if (joined.route != entries_[i].route) joined.route = {};
+        std::vector<std::size_t> kept;
+        for (std::size_t i = begin; i < end; ++i) {
+            const delta_route<Address>& route = entries_[i].route;
+            const auto fits = [&](std::size_t k) { return entries_[k].route.only == route.only; };
+            const auto found = std::find_if(kept.begin(), kept.end(), fits);
+            if (found == kept.end()) {
+                kept.push_back(i);
+                continue;
+            }
+            entry& joined = entries_[*found];
+            if (joined.route != route) joined.route.except.reset();
             joined.delta.merge(entries_[i].delta);
         }
-        joined.number = entries_[end - 1].number;
-        erase(begin + 1, end);
+        for (const std::size_t i : kept) {
+            entries_[i].number = entries_[end - 1].number;
+            if (i != begin) entries_[begin] = std::move(entries_[i]);
+            ++begin;
+        }
+        erase(begin, end);
     }
 
     void erase(std::size_t begin, std::size_t end) {
@@ -8753,6 +8772,157 @@ private:
     std::vector<entry> entries_;
     std::size_t forgotten_ = 0;
     std::uint64_t first_unjoined_ = 0;
+};
+
+}
+
+// <coterie/crdt/detail/delta_exchange.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <class Peer, class Output>
+class delta_exchange {
+public:
+    using state_type = typename Peer::state_type;
+    using address = decltype(Peer::at);
+    using message = anti_entropy_message<state_type>;
+    using error = anti_entropy_errc;
+    using route = delta_route<address>;
+
+    delta_exchange(std::uint64_t session, state_type state, const anti_entropy_options& options)
+        : session_(session), options_(options), state_(std::move(state)) {}
+
+    void run_on(std::uint64_t session, std::size_t max_message) noexcept {
+        session_ = session;
+        options_.max_part_bytes = std::min(options_.max_part_bytes, max_message / 2 + 1);
+    }
+
+    [[nodiscard]] std::uint64_t session() const noexcept { return session_; }
+
+    [[nodiscard]] state_type& state() noexcept { return state_; }
+    [[nodiscard]] const state_type& state() const noexcept { return state_; }
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
+    [[nodiscard]] std::span<Peer> peers() noexcept { return peers_; }
+    [[nodiscard]] std::span<const Peer> peers() const noexcept { return peers_; }
+    [[nodiscard]] anti_entropy_status status() const noexcept;
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
+
+    [[nodiscard]] Peer* find(const address& at) {
+        const auto found = std::ranges::find(peers_, at, &Peer::at);
+        return found == peers_.end() ? nullptr : &*found;
+    }
+    Peer& add_peer(address at) {
+        wake(steady_time::min());
+        if (Peer* const known = find(at)) return *known;
+        Peer added;
+        added.at = std::move(at);
+
+        added.state_from = next_ + 1;
+        return peers_.emplace_back(std::move(added));
+    }
+    void remove_peer(const address& at) {
+        std::erase_if(peers_, [&at](const Peer& p) { return p.at == at; });
+        forget_acknowledged();
+    }
+
+    [[nodiscard]] bool has_reused_dot(const state_type& delta) const {
+        return reused_dots<state_type>::exist(state_, delta);
+    }
+
+    void buffer(state_type delta, route to = {}) {
+        deltas_.append(next_++, std::move(delta), std::move(to));
+        forget_acknowledged();
+    }
+
+    void make_room() {
+        if (deltas_.size() < options_.max_deltas) return;
+        std::uint64_t first_unsent = 0;
+        for (Peer& p : peers_) {
+            if (p.is_silent() && p.is_state_sent()) p.state_from = p.sent + 1;
+            first_unsent = std::max(first_unsent, p.offered);
+        }
+        forget_acknowledged();
+        if (deltas_.size() >= options_.max_deltas)
+            deltas_.shorten(options_.max_deltas, first_unsent);
+    }
+
+    void wake(steady_time when) noexcept {
+        if (!due_.has_value() || when < *due_) due_ = when;
+    }
+
+    void hear_of(Peer& p, std::uint64_t session, steady_time now) {
+        const bool is_another = p.session.has_value() && p.session != session;
+        p.session = session;
+        if (!is_another) return;
+        p.received = 0;
+        p.early.clear();
+        p.outgoing.reset();
+        p.incoming = {};
+        p.reads_parts = false;
+        p.unanswered = 0;
+        p.lose_state();
+        p.end_backoff(after_interval(now));
+        if constexpr (Peer::is_managed) p.forget_start();
+        wake(now);
+    }
+
+    [[nodiscard]] bool is_anybody_behind() const noexcept {
+        return std::ranges::any_of(peers_, [this](const Peer& p) { return p.is_behind(next_); });
+    }
+
+    [[nodiscard]] steady_time after_interval(steady_time now) const noexcept {
+        return saturating_add(now, options_.interval);
+    }
+
+    [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
+    expected<void, error> receive(Peer* sender, const message& m, steady_time now, Output& out);
+    void tick(steady_time now, Output& out);
+
+    template <class Delta>
+    void send_state(Peer& p, Delta&& state, steady_time now, Output& out);
+
+private:
+    void forget_acknowledged() {
+        std::uint64_t all_have = next_;
+        for (const Peer& p : peers_) {
+            if (p.is_state_sent() && p.acknowledged < all_have) all_have = p.acknowledged;
+        }
+        deltas_.forget_before(all_have);
+    }
+
+    [[nodiscard]] std::optional<error> fault_of(const Peer* sender, const message& m) const;
+    void on_answer(Peer& p, const message& m, steady_time now, Output& out);
+    template <class Message>
+    void on_delta(Peer& from, Message&& m, steady_time now, Output& out);
+    template <class Delta>
+    void take_in(Peer& from, std::uint64_t up_to, Delta&& delta, steady_time now, Output& out);
+
+    expected<void, error> on_part(Peer& from, const message& m, steady_time now, Output& out);
+    void on_acknowledged_part(Peer& p, const message& m, steady_time now, Output& out);
+
+    template <class Delta>
+    void send(Peer& p, Delta&& delta, std::uint64_t since, steady_time now, Output& out);
+    [[nodiscard]] static bool is_readable_only_in_parts(std::span<const std::byte> delta);
+    [[nodiscard]] bool must_go_in_parts(Peer& p, const state_type& delta, std::uint64_t since,
+                                        Output& out);
+    void send_part(Peer& p, anti_entropy_part part, std::uint64_t since, Output& out);
+    void ask(Peer& p, Output& out);
+    void send_news(Peer& p, steady_time now, Output& out);
+    void repeat(Peer& p, steady_time now, Output& out);
+    void begin_repetition(Peer& p, steady_time now);
+    void back_off(Peer& p, std::size_t most_intervals) const;
+
+    static constexpr std::size_t longest_backoff = 256;
+
+    std::uint64_t session_;
+    rng random_{session_};
+    anti_entropy_options options_;
+    state_type state_;
+    std::vector<Peer> peers_;
+    delta_buffer<state_type, address> deltas_;
+    std::uint64_t next_ = 1;
+    std::optional<steady_time> due_;
+    anti_entropy_status counts_;
 };
 
 }
@@ -8797,6 +8967,9 @@ public:
         const bool is_next = up_to == up_to_ && part.offset == arrived_ && !part.bytes.empty() &&
                              part.bytes.size() <= size_ - arrived_;
         if (!is_next) return false;
+
+        if (const std::uint64_t needed = arrived_ + part.bytes.size(); needed > bytes_.capacity())
+            bytes_.reserve(static_cast<std::size_t>(std::min(size_, 32 * needed)));
         bytes_.insert(bytes_.end(), part.bytes.begin(), part.bytes.end());
         arrived_ += part.bytes.size();
         return arrived_ == size_;
@@ -8823,6 +8996,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class State, class Address>
 struct sync_peer {
+    using state_type = State;
+
+    static constexpr bool is_managed = false;
 
     struct early_delta {
         std::uint64_t since;
@@ -8830,18 +9006,21 @@ struct sync_peer {
         State delta;
     };
 
-    Address at;
+    Address at{};
 
     std::uint64_t acknowledged = 0;
     std::uint64_t confirmed = 0;
     std::uint64_t offered = 0;
     std::uint64_t sent = 0;
-    std::uint64_t state_from;
+    std::uint64_t state_from = 1;
     std::uint64_t lost = 0;
     std::uint64_t repeated = 0;
     std::uint64_t unanswered = 0;
     steady_time repeat_at = steady_time::min();
     steady_time ask_at = steady_time::min();
+    std::uint64_t offer = 0;
+    std::size_t backoff = 1;
+    std::size_t last_size = 0;
 
     std::uint64_t received = 0;
     std::vector<early_delta> early{};
@@ -8856,6 +9035,12 @@ struct sync_peer {
     [[nodiscard]] bool is_answer_due() const noexcept { return confirmed < sent; }
 
     [[nodiscard]] bool is_silent() const noexcept { return unanswered >= 30; }
+
+    [[nodiscard]] bool is_refusing() const noexcept { return backoff > 8 && !is_silent(); }
+    void end_backoff(steady_time repeat_by) noexcept {
+        backoff = 1;
+        if (repeat_by < repeat_at) repeat_at = repeat_by;
+    }
     [[nodiscard]] bool has_lost() const noexcept { return confirmed < lost; }
     [[nodiscard]] bool must_repeat(steady_time now) const noexcept {
         return has_lost() && now >= repeat_at;
@@ -8890,13 +9075,6 @@ struct sync_peer {
 // <coterie/crdt/basic_anti_entropy.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
-namespace detail {
-
-template <delta_lattice State>
-class delta_mesh;
-
-}
-
 template <delta_lattice State, std::regular Address>
 class anti_entropy {
 public:
@@ -8915,7 +9093,7 @@ public:
 
     anti_entropy(std::uint64_t session, std::vector<Address> peers, State state = State(),
                  const anti_entropy_options& options = {})
-        : session_(session), options_(options), state_(std::move(state)) {
+        : exchange_(session, std::move(state), options) {
         COTERIE_DETAIL_REQUIRE_VALID(options);
         for (auto& p : peers) add_peer(std::move(p));
     }
@@ -8924,184 +9102,91 @@ public:
                  State state = State())
         : anti_entropy(options.session, std::move(peers), std::move(state), options) {}
 
-    [[nodiscard]] const State& state() const noexcept { return state_; }
+    [[nodiscard]] const State& state() const noexcept { return exchange_.state(); }
 
     [[nodiscard]] causality::replica_id own_id(std::uint64_t node) const noexcept {
-        return {.id = node, .incarnation = session_};
+        return {.id = node, .incarnation = exchange_.session()};
     }
 
     template <class F>
     expected<void, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
-        make_room();
+        exchange_.make_room();
         ++updates_;
         const coterie::detail::scope_exit updated([this] { --updates_; });
-        detail::transaction<State> work(state_);
-        auto delta = detail::apply_change(work, state_, f);
+        detail::transaction<State> work(exchange_.state());
+        auto delta = detail::apply_change(work, exchange_.state(), f);
         if (!delta.has_value()) return unexpected(delta.error());
-        buffer(std::move(*delta));
-        end_of_own_ = next_;
+        publish(std::move(*delta), now);
         work.keep();
-        wake(now);
         return {};
     }
 
     expected<void, crdt_errc> merge(steady_time now, State delta) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
-        if (has_reused_dot(delta)) return unexpected(crdt_errc::reused_dot);
-        make_room();
-        state_.merge(delta);
-        buffer(std::move(delta));
-        end_of_own_ = next_;
-        wake(now);
+        if (exchange_.has_reused_dot(delta)) return unexpected(crdt_errc::reused_dot);
+        exchange_.make_room();
+        exchange_.state().merge(delta);
+        publish(std::move(delta), now);
         return {};
     }
 
-    void add_peer(Address p) {
+    void add_peer(Address p) { exchange_.add_peer(std::move(p)); }
 
-        if (find(p) == nullptr) peers_.push_back({.at = std::move(p), .state_from = next_ + 1});
-        wake(steady_time::min());
-    }
+    void remove_peer(const Address& p) { exchange_.remove_peer(p); }
 
-    void remove_peer(const Address& p) {
-        std::erase_if(peers_, [&p](const peer& x) { return x.at == p; });
-        forget_acknowledged();
-    }
-
-    [[nodiscard]] anti_entropy_status status() const noexcept;
+    [[nodiscard]] anti_entropy_status status() const noexcept { return exchange_.status(); }
     COTERIE_DETAIL_DEPRECATED("use status().buffered")
-    [[nodiscard]] std::size_t buffered() const noexcept { return deltas_.size(); }
+    [[nodiscard]] std::size_t buffered() const noexcept {
+        return static_cast<std::size_t>(status().buffered);
+    }
 
     void start(steady_time now, output& out) {
-        due_ = now;
+        exchange_.wake(now);
         tick(now, out);
     }
 
     expected<void, error> receive(const Address& from, const message& m, steady_time now,
                                   output& out) {
-        return receive_from(find(from), m, now, out);
+        return exchange_.receive(exchange_.find(from), m, now, out);
     }
 
-    void tick(steady_time now, output& out);
+    void tick(steady_time now, output& out) { exchange_.tick(now, out); }
 
-    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept { return due_; }
+    [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept {
+        return exchange_.next_deadline();
+    }
 
     [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time  ,
                                             output&  ) const {
-        if (stop.stage == stop_stage::finishing || peers_.empty()) return {};
-        if (stop.is_leaving) return is_anybody_behind() ? "a peer lacks updates" : "";
+        if (stop.stage == stop_stage::finishing || exchange_.peers().empty()) return {};
+        if (stop.is_leaving) return exchange_.is_anybody_behind() ? "a peer lacks updates" : "";
         const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
-        return std::ranges::any_of(peers_, has_updates) ? "" : "no peer has the last updates";
+        return std::ranges::any_of(exchange_.peers(), has_updates) ? ""
+                                                                   : "no peer has the last updates";
     }
 
     [[nodiscard]] std::string why_not_ready(steady_time  , steady_time  ,
                                             output&  ) const
         requires std::same_as<Address, std::string>
     {
-        const auto awaited = std::ranges::find(peers_, std::uint64_t{0}, &peer::received);
-        return awaited == peers_.end() ? "" : "waits for the state of " + awaited->at;
+        const auto awaited =
+            std::ranges::find(exchange_.peers(), std::uint64_t{0}, &peer::received);
+        return awaited == exchange_.peers().end() ? "" : "waits for the state of " + awaited->at;
     }
 
 private:
-    template <delta_lattice>
-    friend class detail::delta_mesh;
-
     using peer = detail::sync_peer<State, Address>;
-    using route = detail::delta_route<Address>;
 
-    [[nodiscard]] unexpected<error> refuse(error cause) noexcept;
-    [[nodiscard]] std::optional<error> fault_of(const peer* sender, const message& m) const;
-    [[nodiscard]] bool has_reused_dot(const State& delta) const {
-        return detail::reused_dots<State>::exist(state_, delta);
+    void publish(State delta, steady_time now) {
+        exchange_.buffer(std::move(delta));
+        end_of_own_ = exchange_.next();
+        exchange_.wake(now);
     }
 
-    [[nodiscard]] peer* find(const Address& at) {
-        const auto found = std::ranges::find(peers_, at, &peer::at);
-        return found == peers_.end() ? nullptr : &*found;
-    }
-
-    void buffer(State delta, route to = {}) {
-        deltas_.append(next_++, std::move(delta), std::move(to));
-        forget_acknowledged();
-    }
-
-    void make_room() {
-        if (deltas_.size() < options_.max_deltas) return;
-        std::uint64_t first_unsent = 0;
-        for (peer& p : peers_) {
-            if (p.is_silent() && p.is_state_sent()) p.state_from = p.sent + 1;
-            first_unsent = std::max(first_unsent, p.offered);
-        }
-        forget_acknowledged();
-        if (deltas_.size() >= options_.max_deltas)
-            deltas_.shorten(options_.max_deltas, first_unsent);
-    }
-
-    void forget_acknowledged() {
-        std::uint64_t all_have = next_;
-        for (const peer& p : peers_) {
-            if (p.is_state_sent() && p.acknowledged < all_have) all_have = p.acknowledged;
-        }
-        deltas_.forget_before(all_have);
-    }
-
-    void wake(steady_time when) noexcept {
-        if (!due_.has_value() || when < *due_) due_ = when;
-    }
-
-    void hear_of(peer& p, std::uint64_t session, steady_time now) {
-        const bool is_another = p.session.has_value() && p.session != session;
-        p.session = session;
-        if (!is_another) return;
-        p.received = 0;
-        p.early.clear();
-        p.outgoing.reset();
-        p.incoming = {};
-        p.reads_parts = false;
-        p.unanswered = 0;
-        p.lose_state();
-        wake(now);
-    }
-
-    expected<void, error> receive_from(peer* sender, const message& m, steady_time now,
-                                       output& out);
-    void on_answer(peer& p, const message& m, steady_time now, output& out);
-    void on_delta(peer& from, const message& m, steady_time now, output& out);
-    void take_in(peer& from, std::uint64_t up_to, const State& delta, steady_time now, output& out);
-
-    expected<void, error> on_part(peer& from, const message& m, steady_time now, output& out);
-    void on_acknowledged_part(peer& p, const message& m, steady_time now, output& out);
-
-    template <class Delta>
-    void send(peer& p, Delta&& delta, std::uint64_t since, steady_time now, output& out);
-    [[nodiscard]] static bool is_readable_only_in_parts(std::span<const std::byte> delta);
-    [[nodiscard]] bool must_go_in_parts(peer& p, const State& delta, std::uint64_t since,
-                                        output& out);
-    void send_part(peer& p, anti_entropy_part part, std::uint64_t since, output& out);
-    void ask(peer& p, output& out);
-    void send_news(peer& p, steady_time now, output& out);
-    void repeat(peer& p, steady_time now, output& out);
-
-    [[nodiscard]] bool is_anybody_behind() const noexcept {
-        return std::ranges::any_of(peers_, [this](const peer& p) { return p.is_behind(next_); });
-    }
-
-    [[nodiscard]] steady_time after_interval(steady_time now) const noexcept {
-        return saturating_add(now, options_.interval);
-    }
-
-    std::uint64_t session_;
-    rng random_{session_};
-    anti_entropy_options options_;
-    State state_;
-    std::vector<peer> peers_;
-    detail::delta_buffer<State, Address> deltas_;
-    std::uint64_t next_ = 1;
+    detail::delta_exchange<peer, output> exchange_;
     std::uint64_t end_of_own_ = 0;
-    std::optional<steady_time> due_;
-    anti_entropy_status counts_;
     int updates_ = 0;
-    bool forwards_ = true;
 };
 
 }
@@ -9160,22 +9245,23 @@ inline constexpr bool is_flat<Crdt<T...>> = (is_flat<T> && ...);
 }
 
 // <coterie/crdt/impl/anti_entropy_parts.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-template <delta_lattice State, std::regular Address>
-bool anti_entropy<State, Address>::is_readable_only_in_parts(std::span<const std::byte> delta) {
-    if (detail::is_flat<State>) return false;
+template <class Peer, class Output>
+bool delta_exchange<Peer, Output>::is_readable_only_in_parts(std::span<const std::byte> delta) {
+    if (is_flat<state_type>) return false;
     decode_limits limits;
     limits.max_depth -= 4;
-    return !decode<State>(delta, limits).has_value() &&
-           decode<State>(delta, coterie::detail::stored_limits()).has_value();
+    return !decode<state_type>(delta, limits).has_value() &&
+           decode<state_type>(delta, coterie::detail::stored_limits()).has_value();
 }
 
-template <delta_lattice State, std::regular Address>
-bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
-                                                    std::uint64_t since, output& out) {
-    if constexpr (encodable<State>) {
+template <class Peer, class Output>
+bool delta_exchange<Peer, Output>::must_go_in_parts(Peer& p, const state_type& delta,
+                                                    std::uint64_t since, Output& out) {
+    if constexpr (encodable<state_type>) {
         std::vector<std::byte> bytes = encode(delta);
+        p.last_size = bytes.size();
         if (bytes.size() <= options_.max_part_bytes && !is_readable_only_in_parts(bytes))
             return false;
         if (p.reads_parts) {
@@ -9191,42 +9277,45 @@ bool anti_entropy<State, Address>::must_go_in_parts(peer& p, const State& delta,
     }
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::send_part(peer& p, anti_entropy_part part, std::uint64_t since,
-                                             output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::send_part(Peer& p, anti_entropy_part part, std::uint64_t since,
+                                             Output& out) {
     counts_.parts_sent += part.bytes.empty() ? 0U : 1U;
-    out.messages.push_back({.to = p.at,
-                            .message = {session_, p.sent, std::nullopt, since, 0, std::move(part)},
-                            .via = channel::stream});
+    out.messages.push_back(
+        {.to = p.at,
+         .message = {message{session_, p.sent, std::nullopt, since, 0, std::move(part)}},
+         .via = channel::stream});
 }
 
-template <delta_lattice State, std::regular Address>
-expected<void, anti_entropy_errc> anti_entropy<State, Address>::on_part(peer& from,
+template <class Peer, class Output>
+expected<void, anti_entropy_errc> delta_exchange<Peer, Output>::on_part(Peer& from,
                                                                         const message& m,
                                                                         steady_time now,
-                                                                        output& out) {
-    if constexpr (encodable<State>) {
+                                                                        Output& out) {
+    if constexpr (encodable<state_type>) {
         hear_of(from, m.session, now);
         from.reads_parts = true;
         if (from.incoming.take(m.up_to, *m.part)) {
 
-            auto delta = decode<State>(from.incoming.release(), coterie::detail::stored_limits());
+            auto delta =
+                decode<state_type>(from.incoming.release(), coterie::detail::stored_limits());
             if (!delta.has_value()) return refuse(error::undecodable_parts);
             if (has_reused_dot(*delta)) return refuse(error::reused_dot);
-            on_delta(from, {m.session, m.up_to, std::move(*delta), m.since}, now, out);
+            on_delta(from, message{m.session, m.up_to, std::move(*delta), m.since}, now, out);
         }
-        out.messages.push_back({.to = from.at,
-                                .message = {m.session, m.up_to, std::nullopt, m.since, session_,
-                                            from.incoming.acknowledge(m.up_to, *m.part)}});
+        out.messages.push_back(
+            {.to = from.at,
+             .message = {message{m.session, m.up_to, std::nullopt, m.since, session_,
+                                 from.incoming.acknowledge(m.up_to, *m.part)}}});
         return {};
     } else {
         return refuse(error::undecodable_parts);
     }
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& m, steady_time now,
-                                                        output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::on_acknowledged_part(Peer& p, const message& m, steady_time now,
+                                                        Output& out) {
     hear_of(p, m.receiver, now);
     p.reads_parts = true;
     p.unanswered = 0;
@@ -9240,13 +9329,13 @@ void anti_entropy<State, Address>::on_acknowledged_part(peer& p, const message& 
 }
 
 // <coterie/crdt/impl/anti_entropy_receiving.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-template <delta_lattice State, std::regular Address>
-expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive_from(peer* sender,
-                                                                             const message& m,
-                                                                             steady_time now,
-                                                                             output& out) {
+template <class Peer, class Output>
+expected<void, anti_entropy_errc> delta_exchange<Peer, Output>::receive(Peer* sender,
+                                                                        const message& m,
+                                                                        steady_time now,
+                                                                        Output& out) {
     if (const auto fault = fault_of(sender, m)) return refuse(*fault);
     if (m.part.has_value() && !m.part->is_acknowledgement) return on_part(*sender, m, now, out);
     if (m.delta.has_value()) {
@@ -9267,8 +9356,8 @@ expected<void, anti_entropy_errc> anti_entropy<State, Address>::receive_from(pee
     return {};
 }
 
-template <delta_lattice State, std::regular Address>
-std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const peer* sender,
+template <class Peer, class Output>
+std::optional<anti_entropy_errc> delta_exchange<Peer, Output>::fault_of(const Peer* sender,
                                                                         const message& m) const {
     if (sender == nullptr) return error::unknown_peer;
     if (m.part.has_value() && !m.part->is_acknowledgement) {
@@ -9286,8 +9375,8 @@ std::optional<anti_entropy_errc> anti_entropy<State, Address>::fault_of(const pe
     return std::nullopt;
 }
 
-template <delta_lattice State, std::regular Address>
-unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) noexcept {
+template <class Peer, class Output>
+unexpected<anti_entropy_errc> delta_exchange<Peer, Output>::refuse(error cause) noexcept {
     switch (cause) {
         case error::unknown_peer: ++counts_.refused_unknown_peer; break;
         case error::never_sent: ++counts_.refused_never_sent; break;
@@ -9299,16 +9388,18 @@ unexpected<anti_entropy_errc> anti_entropy<State, Address>::refuse(error cause) 
     return unexpected(cause);
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady_time now,
-                                            output& out) {
+template <class Peer, class Output>
+template <class Message>
+void delta_exchange<Peer, Output>::on_delta(Peer& from, Message&& m, steady_time now, Output& out) {
     hear_of(from, m.session, now);
+    const std::uint64_t session = m.session;
+    const std::uint64_t since = m.since;
     std::uint64_t up_to = from.received;
-    if (m.since > up_to) {
+    if (since > up_to) {
         from.keep_early(m, options_.max_deltas);
     } else {
         up_to = m.up_to;
-        take_in(from, m.up_to, *m.delta, now, out);
+        take_in(from, up_to, *std::forward<Message>(m).delta, now, out);
 
         auto next = from.early.begin();
         for (; next != from.early.end() && next->since <= from.received; ++next) {
@@ -9322,16 +9413,18 @@ void anti_entropy<State, Address>::on_delta(peer& from, const message& m, steady
         from.early.erase(from.early.begin(), next);
     }
     out.messages.push_back(
-        {.to = from.at, .message = {m.session, up_to, std::nullopt, m.since, session_}});
+        {.to = from.at, .message = {message{session, up_to, std::nullopt, since, session_}}});
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, const State& delta,
-                                           steady_time now, output& out) {
+template <class Peer, class Output>
+template <class Delta>
+void delta_exchange<Peer, Output>::take_in(Peer& from, std::uint64_t up_to, Delta&& delta,
+                                           steady_time now, Output& out) {
     if (!(delta <= state_)) {
 
-        State news = delta.delta_since(state_);
-        if (forwards_) {
+        state_type news = static_cast<Delta>(std::forward<Delta>(delta)).delta_since(state_);
+
+        if constexpr (!Peer::is_managed) {
             make_room();
             buffer(news, {.except = from.at});
             if (is_anybody_behind()) wake(after_interval(now));
@@ -9346,17 +9439,18 @@ void anti_entropy<State, Address>::take_in(peer& from, std::uint64_t up_to, cons
 }
 
 // <coterie/crdt/impl/anti_entropy_sending.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::tick(steady_time now, output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::tick(steady_time now, Output& out) {
     if (!due_.has_value() || now < *due_) return;
 
     std::optional<steady_time> was_due = std::exchange(due_, std::nullopt);
     const coterie::detail::scope_exit restore([&] {
         if (was_due.has_value()) due_ = was_due;
     });
-    for (peer& p : peers_) {
+    for (Peer& p : peers_) {
+        if (p.offer != 0) continue;
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
         if (!p.outgoing.has_value()) {
             if (p.must_repeat(now) || is_state_due) {
@@ -9365,7 +9459,7 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
                 send_news(p, now, out);
             }
         }
-        if (!p.is_answer_due()) continue;
+        if (!p.is_answer_due() || p.offer != 0) continue;
         const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
         if (now >= p.ask_at && !is_repeated_next) {
             p.ask_at = after_interval(now);
@@ -9377,9 +9471,9 @@ void anti_entropy<State, Address>::tick(steady_time now, output& out) {
     forget_acknowledged();
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& out) {
-    std::optional<State> news = deltas_.join_from(p.offered, p.at);
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::send_news(Peer& p, steady_time now, Output& out) {
+    std::optional<state_type> news = deltas_.join_from(p.offered, p.at);
     if (news.has_value()) {
         ++counts_.deltas_sent;
         return send(p, *std::move(news), p.sent, now, out);
@@ -9388,40 +9482,70 @@ void anti_entropy<State, Address>::send_news(peer& p, steady_time now, output& o
     if (!p.is_answer_due()) p.acknowledged = next_;
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::repeat(peer& p, steady_time now, output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::repeat(Peer& p, steady_time now, Output& out) {
+    if (!p.lacks_state()) {
 
-    std::optional<State> missing;
-    if (!p.lacks_state())
-        missing.emplace(deltas_.join_from(p.acknowledged, p.at).value_or(State()));
+        state_type missing = deltas_.join_from(p.acknowledged, p.at).value_or(state_type());
+        begin_repetition(p, now);
+        ++counts_.deltas_sent;
+        send(p, std::move(missing), p.confirmed, now, out);
+        back_off(p, p.last_size / 1024);
+    } else if constexpr (!Peer::is_managed) {
+        send_state(p, state_, now, out);
+    } else if (p.offer == 0) {
+        p.offer = p.state_from = next_ + 1;
+    }
+}
+
+template <class Peer, class Output>
+template <class Delta>
+void delta_exchange<Peer, Output>::send_state(Peer& p, Delta&& state, steady_time now,
+                                              Output& out) {
+    p.offer = 0;
+    begin_repetition(p, now);
+
+    if (!p.is_state_sent()) p.acknowledged = next_;
+    ++counts_.states_sent;
+    send(p, std::forward<Delta>(state), 0, now, out);
+
+    back_off(p, Peer::is_managed ? longest_backoff : p.last_size / 1024);
+}
+
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::begin_repetition(Peer& p, steady_time now) {
     p.repeated = ++next_;
     p.repeat_at = p.ask_at = after_interval(now);
     p.lost = 0;
     wake(p.ask_at);
-    if (missing.has_value()) {
-        ++counts_.deltas_sent;
-        return send(p, *std::move(missing), p.confirmed, now, out);
-    }
-
-    if (!p.is_state_sent()) p.acknowledged = next_;
-    ++counts_.states_sent;
-    send(p, state_, 0, now, out);
 }
 
-template <delta_lattice State, std::regular Address>
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::back_off(Peer& p, std::size_t most_intervals) const {
+    for (std::size_t i = 1; i < std::min(p.backoff, most_intervals); ++i)
+        p.repeat_at = after_interval(p.repeat_at);
+    p.backoff = std::min(2 * p.backoff, longest_backoff);
+}
+
+template <class Peer, class Output>
 template <class Delta>
-void anti_entropy<State, Address>::send(peer& p, Delta&& delta, std::uint64_t since,
-                                        steady_time now, output& out) {
+void delta_exchange<Peer, Output>::send(Peer& p, Delta&& delta, std::uint64_t since,
+                                        steady_time now, Output& out) {
+    if constexpr (Peer::is_managed) {
+        if (!p.reads(delta))
+            return send(p, p.readable(std::forward<Delta>(delta)), since, now, out);
+    }
     if (!p.is_answer_due()) p.ask_at = after_interval(now);
     p.offered = p.sent = next_;
     if (must_go_in_parts(p, delta, since, out)) return;
-    out.messages.push_back({.to = p.at,
-                            .message = {session_, next_, std::forward<Delta>(delta), since},
-                            .via = p.via()});
+    out.messages.push_back(
+        {.to = p.at,
+         .message = {message{session_, next_, std::forward<Delta>(delta), since}},
+         .via = p.via()});
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::ask(peer& p, output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::ask(Peer& p, Output& out) {
     ++p.unanswered;
 
     for (int copies = bernoulli(random_, 0.25) ? 2 : 1; copies > 0; --copies) {
@@ -9429,15 +9553,16 @@ void anti_entropy<State, Address>::ask(peer& p, output& out) {
         if (p.outgoing.has_value()) {
             send_part(p, p.outgoing->probe(), p.outgoing->since(), out);
         } else {
-            out.messages.push_back(
-                {.to = p.at, .message = {session_, p.sent, State(), p.sent}, .via = p.via()});
+            out.messages.push_back({.to = p.at,
+                                    .message = {message{session_, p.sent, state_type(), p.sent}},
+                                    .via = p.via()});
         }
     }
 }
 
-template <delta_lattice State, std::regular Address>
-void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_time now,
-                                             output& out) {
+template <class Peer, class Output>
+void delta_exchange<Peer, Output>::on_answer(Peer& p, const message& m, steady_time now,
+                                             Output& out) {
     hear_of(p, m.receiver, now);
     p.unanswered = 0;
     if (p.outgoing.has_value()) {
@@ -9448,6 +9573,7 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
     if (p.confirmed < m.up_to) {
         p.confirmed = m.up_to;
         p.ask_at = after_interval(now);
+        p.end_backoff(p.ask_at);
     }
     const std::uint64_t has_before = p.is_answer_due() ? p.confirmed : p.offered;
     if (p.acknowledged < has_before) p.acknowledged = has_before;
@@ -9470,19 +9596,21 @@ void anti_entropy<State, Address>::on_answer(peer& p, const message& m, steady_t
     if (!is_anybody_behind()) due_.reset();
 }
 
-template <delta_lattice State, std::regular Address>
-anti_entropy_status anti_entropy<State, Address>::status() const noexcept {
+template <class Peer, class Output>
+anti_entropy_status delta_exchange<Peer, Output>::status() const noexcept {
     anti_entropy_status now = counts_;
     now.peers = peers_.size();
     now.buffered = deltas_.size();
-    for (const peer& p : peers_) {
+    for (const Peer& p : peers_) {
         now.peers_behind += p.is_behind(next_) ? 1U : 0U;
+        now.peers_refusing += p.is_refusing() ? 1U : 0U;
         now.early += p.early.size();
     }
     return now;
 }
 
 }
+#include <map>
 
 // <coterie/crdt/detail/amount.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -9593,7 +9721,6 @@ namespace detail {
 
 template <class Replica>
 struct quota_move;
-struct quota_heir;
 
 }
 
@@ -9619,7 +9746,8 @@ public:
     expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
+
+        if (n > quota(r) || n > value()) return unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
         if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
@@ -9648,11 +9776,16 @@ public:
     }
 
     [[nodiscard]] std::vector<std::pair<Replica, std::uint64_t>> quotas() const {
+        std::map<Replica, detail::exact_sum> in, out;
+        for_each_move([&](const Replica& from, const Replica& to, std::uint64_t count) {
+            in[to].add(count);
+            if (!(from == to)) out[from].add(count);
+        });
         std::vector<std::pair<Replica, std::uint64_t>> all;
-        for (const move_type& m : moved_.replicas()) all.emplace_back(m.to, 0);
-        std::sort(all.begin(), all.end());
-        all.erase(std::unique(all.begin(), all.end()), all.end());
-        for (auto& [replica, left] : all) left = quota(replica);
+        for (const auto& [replica, received] : in) {
+            out[replica].add(taken_.at(replica));
+            all.emplace_back(replica, excess(received, out[replica]));
+        }
         return all;
     }
 
@@ -9680,7 +9813,6 @@ public:
 
 private:
     friend struct codec<bounded_counter>;
-    friend struct detail::quota_heir;
 
     using move_type = detail::quota_move<Replica>;
 
@@ -12482,7 +12614,8 @@ public:
     [[nodiscard]] Derived delta_since(const Derived& other) const {
         Derived delta;
 
-        delta.state_ = other.is_foreign(state_.store()) ? whole() : whole().since(other.state_);
+        delta.state_ =
+            other.is_foreign(state_.store()) ? state_type(whole()) : whole().since(other.state_);
         delta.state_.prepare_to_share_context();
         return delta;
     }
@@ -13174,6 +13307,12 @@ private:
         same.elements_ = elements_.share();
         return same;
     }
+    [[nodiscard]] g_set select(const auto& keep) const {
+        g_set some;
+        for (const T& x : *this)
+            if (keep(x)) some.insert(x);
+        return some;
+    }
     void compact() { elements_.compact(); }
     void undo(const g_set& delta, g_set&  ) {
         for (const T& x : delta) elements_.erase(x);
@@ -13259,6 +13398,12 @@ private:
         same.added_ = detail::container_access::share(added_);
         same.removed_ = detail::container_access::share(removed_);
         return same;
+    }
+    [[nodiscard]] two_phase_set select(const auto& keep) const {
+        two_phase_set some;
+        some.added_ = added_.select([&](const T& x) { return keep(x, true); });
+        some.removed_ = removed_.select([&](const T& x) { return keep(x, false); });
+        return some;
     }
     void compact() {
         detail::container_access::compact(added_);
@@ -13493,6 +13638,15 @@ private:
         same.rows_ = rows_.share();
         same.alive_ = alive_;
         return same;
+    }
+
+    [[nodiscard]] lww_map select(const auto& keep) const {
+        lww_map some;
+        for (const held_row& held : rows_) {
+            const row& x = detail::value_in(held);
+            if (keep(x.key, x.timestamp, x.writer, x.value)) some.put(held);
+        }
+        return some;
     }
 
     using held_row = detail::held<row>;
@@ -37374,11 +37528,6 @@ inline fault_script draw_test_faults(const test_options& options, std::uint64_t 
 
 #endif
 
-#if defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
-#include <map>
-
-#endif
-
 #if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
 
 // <coterie/sim/detail/slot_table.hpp>
@@ -37446,7 +37595,6 @@ template <class T>
 #endif
 
 #if defined(COTERIE_WITH_SIM_TEST) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
-#include <map>
 
 // <coterie/sim/disk.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
@@ -40782,7 +40930,6 @@ private:
 };
 
 }
-#include <map>
 
 // <coterie/check/detail/set_gaps.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::check::detail {
@@ -41544,11 +41691,6 @@ answer is_linearizable(const history_of<M>& h, const M& m, const search_limits& 
 }
 
 }
-
-#endif
-
-#if defined(COTERIE_WITH_COORDINATION) || defined(COTERIE_WITH_REPLICATION) || defined(COTERIE_WITH_SIM) || defined(COTERIE_WITH_SIM_TEST)
-#include <map>
 
 #endif
 
@@ -43426,6 +43568,8 @@ public:
 
     virtual bool learn(const std::string& peer, std::string_view address) = 0;
 
+    [[nodiscard]] virtual std::vector<std::string> nodes_at_seeds() const { return {}; }
+
     void on_peer(callback<void(const std::string&)> handler) {
         peer_handler_.set(std::move(handler));
     }
@@ -44876,11 +45020,14 @@ snapshot_encoding encode_snapshot(Snapshot& snapshot) {
     if constexpr (has_trailing_bytes<Snapshot>) {
         std::vector<std::byte>& state = snapshot.*codec<Snapshot>::trailing_bytes;
         if (state.size() > group_commit::snapshot_part) encoded.bytes.swap(state);
+    } else if constexpr (requires { versioned_codec<Snapshot>::all_bytes; }) {
+
+        encoded.bytes.swap(snapshot.*versioned_codec<Snapshot>::all_bytes);
     }
     const bool is_moved = !encoded.bytes.empty();
     writer w(is_moved ? encoded.head : encoded.bytes);
     encode_newest(w, snapshot);
-    if (is_moved) {
+    if (is_moved && has_trailing_bytes<Snapshot>) {
         encoded.head.pop_back();
         w.varint(encoded.bytes.size());
     }
@@ -58709,7 +58856,6 @@ expected<backup_summary, backup_error> restore_backup(backup_source source,
 }
 
 }
-#include <map>
 
 // <coterie/consensus/detail/disk_digest.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
@@ -63076,7 +63222,6 @@ COTERIE_DETAIL_DECL expected<replicated_server, host_error> add_replicated_serve
 #endif
 
 #if defined(COTERIE_WITH_MEMBERSHIP) || defined(COTERIE_WITH_REPLICATION)
-#include <map>
 #include <set>
 
 // <coterie/core/detail/paxos.hpp>
@@ -63595,6 +63740,10 @@ struct roster_message {
 
     friend bool operator==(const roster_message&, const roster_message&) = default;
 };
+
+using rank = std::pair<std::uint64_t, std::uint64_t>;
+
+[[nodiscard]] constexpr rank rank_of(const auto& x) noexcept { return {x.epoch, x.cluster}; }
 
 struct resolver_message {
     std::variant<swim_message, roster_message> body;
@@ -64548,6 +64697,8 @@ struct resolver_event {
     lease_request lease{};
     swim_event gossip{};
 
+    bool has_yielded = false;
+
     friend bool operator==(const resolver_event&, const resolver_event&) = default;
 };
 
@@ -65313,6 +65464,8 @@ public:
     explicit basic_swim(swim_identity identity, swim_options options = {});
 
     [[nodiscard]] const member_list& members() const noexcept { return rows_; }
+
+    [[nodiscard]] const auto& contacts() const noexcept { return options_.contacts; }
 
     [[nodiscard]] std::vector<broken_link> broken_links() const;
 
@@ -66716,6 +66869,8 @@ public:
 
     [[nodiscard]] std::vector<broken_link> broken_links() const { return swim_.broken_links(); }
 
+    [[nodiscard]] const auto& contacts() const noexcept { return swim_.contacts(); }
+
     [[nodiscard]] resolver_status status() const noexcept;
 
     void leave(steady_time now, output& out);
@@ -66752,6 +66907,9 @@ private:
             confirming;
         std::map<std::string, roster_member> joiners;
         bool has_unfinished_change = false;
+        std::map<std::string, detail::rank> rivals;
+        membership::roster rival;
+        bool is_rival_younger = false;
     };
 
     struct agreement {
@@ -66760,12 +66918,14 @@ private:
         steady_time busy_until =
             steady_time::min();
         std::optional<coterie::detail::paxos_round<membership::roster>> own;
+        std::uint64_t rounds_outranked = 0;
     };
 
     struct departure {
         steady_time began;
         std::optional<membership::roster> chosen;
         detail::name_set adopters;
+        membership::roster in_sight;
     };
 
     static constexpr std::chrono::milliseconds time_to_withdraw{400};
@@ -66774,8 +66934,10 @@ private:
     [[nodiscard]] bool has_roster() const noexcept { return roster_.epoch != 0; }
     void stop_if_late(steady_time now, output& out);
     void stop(resolver_state reason, steady_time now, output& out);
-    void tell_to_stop(output& out);
+    void tell_to_stop(output& out, bool has_yielded = false);
     void send(const std::string& to, roster_message m, output& out);
+    void send_roster(const std::string& to, const membership::roster& value, steady_time now,
+                     output& out);
     void dispatch(const std::string& from, const roster_message& m, steady_time now, output& out);
     void finish_call(steady_time now, output& out);
 
@@ -66786,6 +66948,9 @@ private:
     void repeat_requests(steady_time now, output& out);
     void take_presence(const std::string& from, const roster_message& m, output& out);
     void end_round(steady_time now, output& out);
+    void take_rival(const std::string& from, const roster_message& m, output& out);
+    void take_age(const roster_message& m, steady_time now);
+    [[nodiscard]] bool is_outranked();
 
     [[nodiscard]] nanoseconds time_to_hold_lease() const noexcept;
     [[nodiscard]] bool holds_lease(steady_time now) const noexcept;
@@ -66806,8 +66971,6 @@ private:
     void count_vote(const std::string& from, const roster_message& m, steady_time now, output& out);
 
     void take_withdrawal(const roster_member& joiner, steady_time now);
-    [[nodiscard]] membership::roster roster_without_self() const;
-    [[nodiscard]] bool may_leave(const detail::name_set& side, steady_time now);
     void continue_leave(const std::string& from, const roster_message& m, steady_time now,
                         output& out);
 
@@ -66824,6 +66987,7 @@ private:
     std::vector<roster_message> to_self_;
 
     membership::roster roster_;
+    steady_time founded_at_ = steady_time::max();
     agreement next_;
     std::map<std::string, steady_time> stopped_by_;
     steady_time may_found_at_ = steady_time::min();
@@ -67562,15 +67726,13 @@ inline expected<void, swim_errc> split_brain_resolver::receive(const std::string
                                                                const message& m, steady_time now,
                                                                output& out) {
     stop_if_late(now, out);
-    if (const auto* const body = std::get_if<swim_message>(&m.body)) {
-        const auto result = swim_.receive(from, *body, now, swim_out_);
-        finish_call(now, out);
-        return result;
-    }
+    expected<void, swim_errc> result;
+    if (const auto* const body = std::get_if<swim_message>(&m.body))
+        result = swim_.receive(from, *body, now, swim_out_);
     if (const auto* const body = std::get_if<roster_message>(&m.body))
         dispatch(from, *body, now, out);
     finish_call(now, out);
-    return {};
+    return result;
 }
 
 inline void split_brain_resolver::tick(steady_time now, output& out) {
@@ -67644,9 +67806,10 @@ inline void split_brain_resolver::stop(resolver_state reason, steady_time now, o
     swim_.leave(now, swim_out_);
 }
 
-inline void split_brain_resolver::tell_to_stop(output& out) {
+inline void split_brain_resolver::tell_to_stop(output& out, bool has_yielded) {
     if (!std::exchange(has_told_to_stop_, true))
-        out.events.push_back(event{.what = resolver_event_kind::must_stop});
+        out.events.push_back(
+            event{.what = resolver_event_kind::must_stop, .has_yielded = has_yielded});
 }
 
 inline void split_brain_resolver::send(const std::string& to, roster_message m, output& out) {
@@ -67659,6 +67822,15 @@ inline void split_brain_resolver::send(const std::string& to, roster_message m, 
     }
 }
 
+inline void split_brain_resolver::send_roster(const std::string& to,
+                                              const membership::roster& value, steady_time now,
+                                              output& out) {
+    const auto age = (now - std::min(now, founded_at_)) / std::chrono::seconds(1);
+    send(to,
+         {.kind = roster_kind::chosen, .round = static_cast<std::uint64_t>(age), .value = value},
+         out);
+}
+
 inline void split_brain_resolver::dispatch(const std::string& from, const roster_message& m,
                                            steady_time now, output& out) {
     if (is_stopped()) return;
@@ -67668,7 +67840,7 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
         case roster_kind::roll_call:
             if (const auto* const joiner = m.value.find(from)) take_withdrawal(*joiner, now);
             if (m.epoch < roster_.epoch && (is_same_cluster || m.epoch == 0))
-                send(from, {.kind = roster_kind::chosen, .value = roster_}, out);
+                send_roster(from, roster_, now, out);
             send(from,
                  {.kind = roster_kind::present,
                   .round = m.round,
@@ -67687,7 +67859,10 @@ inline void split_brain_resolver::dispatch(const std::string& from, const roster
         case roster_kind::accepted:
             if (is_same_epoch) count_vote(from, m, now, out);
             break;
-        case roster_kind::chosen: learn(m.value, now, out); break;
+        case roster_kind::chosen:
+            learn(m.value, now, out);
+            take_age(m, now);
+            break;
     }
     if (state_ == resolver_state::leaving) continue_leave(from, m, now, out);
 }
@@ -67749,16 +67924,6 @@ inline void split_brain_resolver::take_withdrawal(const roster_member& joiner, s
     if (!has_roster() && next_.vote.accepted.round == 0) next_.own.reset();
 }
 
-inline roster split_brain_resolver::roster_without_self() const {
-    membership::roster rest = roster_;
-    std::erase_if(rest.members, [&](const roster_member& m) { return m.name == self_.name; });
-    return rest;
-}
-
-inline bool split_brain_resolver::may_leave(const detail::name_set& side, steady_time now) {
-    return is_quorum(side, now) && rule_.survives(roster_without_self(), side);
-}
-
 inline void split_brain_resolver::continue_leave(const std::string& from, const roster_message& m,
                                                  steady_time now, output& out) {
     const bool is_response = m.kind == roster_kind::present;
@@ -67771,10 +67936,13 @@ inline void split_brain_resolver::continue_leave(const std::string& from, const 
     }
     const membership::roster& newest = leave_.chosen.has_value() ? *leave_.chosen : roster_;
     if (is_response && m.epoch < newest.epoch && from != self_.name)
-        send(from, {.kind = roster_kind::chosen, .value = newest}, out);
+        send_roster(from, newest, now, out);
     if (!leave_.chosen.has_value()) {
         const bool is_busy = next_.own.has_value() || now < next_.busy_until;
-        if (!is_busy && may_leave(this_round_.confirming, now)) propose(roster_without_self(), out);
+        if (is_busy || !is_quorum(this_round_.confirming, now)) return;
+        membership::roster rest = roster_;
+        std::erase_if(rest.members, [&](const roster_member& r) { return r.name == self_.name; });
+        if (rule_.survives(rest, this_round_.confirming)) propose(rest, out);
     } else if (m.cluster == newest.cluster) {
         if (m.epoch == newest.epoch) leave_.adopters.insert(from);
         if (m.epoch > newest.epoch || rule_.survives(newest, leave_.adopters))
@@ -67798,6 +67966,8 @@ inline detail::name_set split_brain_resolver::candidates() const {
 
     if (!has_roster()) {
         for (const roster_member& m : next_.vote.value.members) names.insert(m.name);
+
+        for (const roster_member& m : leave_.in_sight.members) names.insert(m.name);
     }
     return names;
 }
@@ -67841,14 +68011,14 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     if (m.round != round_ || m.value.members.size() != 1) return;
     const roster_member& sender = m.value.members.front();
     if (sender.name != from) return;
+
+    if (m.epoch != 0 && m.cluster != roster_.cluster) return take_rival(from, m, out);
     const bool is_same_epoch = m.cluster == roster_.cluster && m.epoch == roster_.epoch;
     if (is_same_epoch) next_.highest_round = std::max(next_.highest_round, m.number.round);
     if (roster_.find(sender) == nullptr) {
         if (m.epoch == 0 && find_process(sender).has_value()) this_round_.joiners[from] = sender;
         return;
     }
-
-    if (m.epoch != 0 && m.cluster != roster_.cluster) return;
     this_round_.present.insert(from);
     if (!is_same_epoch) return;
     if (m.accepted.round != 0) {
@@ -67866,8 +68036,37 @@ inline void split_brain_resolver::take_presence(const std::string& from, const r
     out.events.push_back(event{.what = resolver_event_kind::activated});
 }
 
+inline void split_brain_resolver::take_rival(const std::string& from, const roster_message& m,
+                                             output& out) {
+    if (!has_roster() || detail::rank_of(m) < detail::rank_of(roster_)) return;
+
+    if (m.accepted.round == 0 && this_round_.rivals.emplace(from, detail::rank_of(m)).second)
+        out.messages.push_back({.to = from, .message = {roster_message{}}});
+}
+
+inline void split_brain_resolver::take_age(const roster_message& m, steady_time now) {
+    if (!has_roster()) return;
+    const nanoseconds age = std::chrono::seconds(std::min<std::uint64_t>(m.round, INT32_MAX));
+    if (m.value.cluster == roster_.cluster) {
+        founded_at_ = std::min(founded_at_, now - age);
+    } else if (detail::rank_of(m.value) > detail::rank_of(this_round_.rival)) {
+        this_round_.rival = m.value;
+
+        this_round_.is_rival_younger = m.round != 0 && founded_at_ < now - age - age / 4;
+    }
+}
+
+inline bool split_brain_resolver::is_outranked() {
+    detail::name_set side;
+    for (const auto& [name, rank] : last_round_.rivals) {
+        if (rank == detail::rank_of(last_round_.rival)) side.insert(name);
+    }
+    return !side.empty() && rule_.survives(last_round_.rival, side);
+}
+
 inline void split_brain_resolver::end_round(steady_time now, output& out) {
     last_round_ = std::move(this_round_);
+    next_.rounds_outranked = is_outranked() ? next_.rounds_outranked + 1 : 0;
 
     if (waiting_.take(now) != split_step::wait) {
         may_remove_ = true;
@@ -67978,9 +68177,8 @@ inline void split_brain_resolver::count_vote(const std::string& from, const rost
         own.begin_phase_2();
         return ask_for_votes(out);
     }
-    const roster_message chosen{.kind = roster_kind::chosen, .value = own.value()};
+    for (const std::string& name : candidates()) send_roster(name, own.value(), now, out);
     next_.own.reset();
-    for (const std::string& name : candidates()) send(name, chosen, out);
 }
 
 }
@@ -68048,6 +68246,10 @@ inline void split_brain_resolver::propose_if_due(steady_time now, output& out) {
     if (!is_quorum(side, now)) return;
     membership::roster wanted = wanted_roster(now);
 
+    if (next_.rounds_outranked > 0 && last_round_.is_rival_younger) return propose(wanted, out);
+
+    if (next_.rounds_outranked >= 3) return propose({.cluster = roster_.cluster}, out);
+
     if (wanted != roster_ || last_round_.has_unfinished_change) propose(std::move(wanted), out);
 }
 
@@ -68067,12 +68269,14 @@ inline void split_brain_resolver::learn(const membership::roster& chosen, steady
     } else if (state_ == resolver_state::leaving && has_roster()) {
         if (!leave_.chosen.has_value()) leave_.chosen = chosen;
     } else if (own != nullptr || has_roster()) {
+        tell_to_stop(out,  chosen.members.empty());
         const bool has_asked = state_ == resolver_state::leaving;
         stop(has_asked ? resolver_state::left : resolver_state::removed, now, out);
     } else {
 
         may_found_at_ = saturating_add(now, self_.stop_after);
         next_ = {};
+        if (state_ == resolver_state::leaving) leave_.in_sight = chosen;
     }
 }
 
@@ -68087,7 +68291,7 @@ inline void split_brain_resolver::adopt(const membership::roster& chosen, steady
         stopped_by_.erase(m.name);
         remove_from_swim(m, now);
 
-        if (!m.is_down) send(m.name, {.kind = roster_kind::chosen, .value = roster_}, out);
+        if (!m.is_down) send_roster(m.name, roster_, now, out);
     }
     event admitted{.what = resolver_event_kind::admitted};
     for (const roster_member& m : roster_.members) {
@@ -73010,6 +73214,11 @@ public:
         return r != nullptr && r->is_new;
     }
 
+    [[nodiscard]] bool may_lack_writes(std::uint64_t token) const noexcept {
+        const held_range* const r = at(token);
+        return r == nullptr || !r->is_complete || r->is_new || r->is_shrinking;
+    }
+
     [[nodiscard]] bool has_peers(std::uint64_t token) const noexcept {
         const held_range* const r = at(token);
         return r != nullptr && !r->peers.empty();
@@ -75056,10 +75265,6 @@ private:
     void on_looked_up(const task& t, store_result<Key, Value>& found, steady_time now, output& out);
     void on_fetch_refused(comparison& c, refusal why, steady_time now, output& out);
     void block(comparison& c, std::uint64_t token, steady_time now);
-
-    [[nodiscard]] bool may_lack_writes(std::uint64_t token) const noexcept {
-        return !ranges_.is_complete(token) || view_.next() != nullptr;
-    }
     void release_tokens();
     void end(comparison& c, bool is_good, steady_time now, output& out);
     void drop_ended() {
@@ -75152,127 +75357,163 @@ private:
 
 }
 
-// <coterie/crdt/detail/replicator/lineage.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+// <coterie/replication/detail/replicator/ledger.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-struct stored_lineage {
-    causality::replica_id name;
-    std::vector<std::string> witnesses;
-    std::vector<causality::replica_id> sealed;
+using causality::replica_id;
+
+[[nodiscard]] inline std::uint64_t id_of_node(const std::string& name) {
+    return hash_of(hash_key(), name);
+}
+
+struct succession {
+    std::uint64_t rank = 0;
+    replica_id heir{};
+    COTERIE_FIELDS(rank, heir)
+
+    [[nodiscard]] bool has_heir() const noexcept { return heir != replica_id(); }
+
+    [[nodiscard]] bool is_granted() const noexcept { return has_heir() && rank % 2 == 0; }
+    [[nodiscard]] static succession claimed_by(const replica_id& id) noexcept { return {1, id}; }
+
+    [[nodiscard]] succession reclaimed_by(const replica_id& id) const noexcept {
+        return {(rank + 2 + hash_of(hash_key(), id, rank) % 64) | 1U, id};
+    }
+
+    [[nodiscard]] succession granted_to(const replica_id& id) const noexcept {
+        return {(rank | 1023U) + 1, id};
+    }
+
+    void merge(const succession& other) noexcept {
+        if (rank < other.rank) *this = other;
+        if (rank == other.rank && heir != other.heir) heir = {};
+    }
+    friend bool operator==(const succession&, const succession&) = default;
 };
 
-class lineage {
-public:
-    [[nodiscard]] const stored_lineage& stored() const noexcept { return stored_; }
-    [[nodiscard]] const causality::replica_id& name() const noexcept { return stored_.name; }
+struct start_record {
+    std::string node;
+    bool is_gone = false;
+    succession shares;
+    succession quota;
+    COTERIE_FIELDS(node, is_gone, shares, quota)
 
-    [[nodiscard]] causality::replica_id second_name() const noexcept {
-        return {name().id, name().incarnation + 1};
+    void merge(const start_record& other) {
+        node = std::max(node, other.node);
+        is_gone = is_gone || other.is_gone;
+        shares.merge(other.shares);
+        quota.merge(other.quota);
+    }
+    friend bool operator==(const start_record&, const start_record&) = default;
+};
+
+struct ledger {
+    std::map<replica_id, start_record> starts;
+
+    [[nodiscard]] start_record at(const replica_id& id) const {
+        const auto found = starts.find(id);
+        return found == starts.end() ? start_record() : found->second;
+    }
+    [[nodiscard]] std::vector<replica_id> starts_of(const std::string& name) const {
+        const std::uint64_t node = id_of_node(name);
+        std::vector<replica_id> ids;
+        for (auto s = starts.lower_bound({node, 0}); s != starts.end() && s->first.id == node; ++s)
+            ids.push_back(s->first);
+        return ids;
     }
 
-    [[nodiscard]] causality::replica_id third_name() const noexcept {
-        return {name().id, name().incarnation + 2};
+    [[nodiscard]] bool is_gone(const std::string& name) const {
+        const std::vector<replica_id> ids = starts_of(name);
+        const auto has_ended = [this](const replica_id& id) { return at(id).is_gone; };
+        return !ids.empty() && std::ranges::all_of(ids, has_ended);
     }
 
-    [[nodiscard]] causality::replica_id active_name(const g_counter<>& versions) const {
-        return versions.value_of(second_name()) % 2 == 0 ? name() : second_name();
+    [[nodiscard]] replica_id holder_of(const replica_id& start) const {
+        replica_id id = start;
+        for (auto steps = starts.size(); steps > 0 && at(id).quota.has_heir(); --steps) {
+            id = at(id).quota.heir;
+            if (id == start) break;
+        }
+        return id;
     }
 
-    template <class Counter>
-    [[nodiscard]] bool appears_in(const Counter& counter) const {
-        return std::ranges::any_of(counter_access::tables(counter), [this](const auto* table) {
-            return table->at(name()) > 0 || table->at(second_name()) > 0 ||
-                   table->at(third_name()) > 0;
-        });
+    [[nodiscard]] std::set<replica_id> ancestors(const replica_id& heir,
+                                                 succession start_record::* what,
+                                                 bool follows_claims = false) const {
+        std::map<replica_id, std::vector<replica_id>> givers;
+        for (const auto& [id, record] : starts) {
+            const succession& next = record.*what;
+            if (id != heir && (follows_claims || next.is_granted()))
+                givers[next.heir].push_back(id);
+        }
+        std::set<replica_id> found;
+        for (std::vector<replica_id> open = givers[heir]; !open.empty();) {
+            const replica_id id = open.back();
+            open.pop_back();
+            found.insert(id);
+            open.insert(open.end(), givers[id].begin(), givers[id].end());
+        }
+        return found;
     }
 
-    [[nodiscard]] bool is_owned() const noexcept { return is_owned_; }
-
-    [[nodiscard]] bool is_changed() const noexcept { return is_changed_; }
-    void mark_stored() noexcept { is_changed_ = false; }
-
-    void begin(stored_lineage stored, const causality::replica_id& me) {
-        last_name_ = me;
-
-        if (stored.name.id != me.id) return renew();
-        stored_ = std::move(stored);
+    void merge(const ledger& other) {
+        for (const auto& [id, record] : other.starts) starts[id].merge(record);
     }
-
-    void own() noexcept { is_owned_ = true; }
-
-    void renew() noexcept {
-        last_name_.incarnation = coterie::detail::mix64(last_name_.incarnation + 1);
-        stored_.name = last_name_;
-
-        stored_.sealed.clear();
-        is_owned_ = true;
-        is_changed_ = true;
+    [[nodiscard]] ledger delta_since(const ledger& other) const {
+        ledger delta;
+        for (const auto& [id, record] : starts) {
+            start_record both = other.at(id);
+            both.merge(record);
+            if (both != other.at(id)) delta.starts.emplace(id, record);
+        }
+        return delta;
     }
-
-    void add_witness(const std::string& peer) { insert(stored_.witnesses, peer); }
-
-    void add_sealed(const causality::replica_id& id) { insert(stored_.sealed, id); }
-    [[nodiscard]] bool is_sealed(const causality::replica_id& id) const {
-        return std::binary_search(stored_.sealed.begin(), stored_.sealed.end(), id);
-    }
-
-    void forget_witnesses_but(std::vector<std::string> peers) {
-        if (peers == stored_.witnesses) return;
-        stored_.witnesses = std::move(peers);
-        renew();
-    }
-
-private:
-    template <class T>
-    void insert(std::vector<T>& sorted, const T& x) {
-        const auto place = std::lower_bound(sorted.begin(), sorted.end(), x);
-        if (place != sorted.end() && *place == x) return;
-        sorted.insert(place, x);
-        is_changed_ = true;
-    }
-
-    stored_lineage stored_;
-    causality::replica_id last_name_;
-    bool is_owned_ = false;
-    bool is_changed_ = true;
+    friend bool operator==(const ledger&, const ledger&) = default;
 };
 
 }
 
-// <coterie/crdt/detail/replicator/shared_state.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+// <coterie/replication/detail/replicator/shared_state.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-template <delta_lattice State>
+template <crdt::delta_lattice State>
 struct shared_state {
     State value{};
 
-    g_counter<> versions{};
+    crdt::g_counter<> versions{};
+    ledger handoffs{};
 
     bool is_second_hand = false;
 
     void merge(const shared_state& other) {
         value.merge(other.value);
         versions.merge(other.versions);
+        handoffs.merge(other.handoffs);
         is_second_hand = is_second_hand || other.is_second_hand;
     }
     [[nodiscard]] shared_state delta_since(const shared_state& other) const {
         return {value.delta_since(other.value), versions.delta_since(other.versions),
-                is_second_hand};
+                handoffs.delta_since(other.handoffs), is_second_hand};
     }
     friend bool operator<=(const shared_state& a, const shared_state& b) {
-        return a.versions <= b.versions && a.value <= b.value;
+        return a.versions <= b.versions && a.value <= b.value &&
+               a.handoffs.delta_since(b.handoffs).starts.empty();
     }
     friend bool operator==(const shared_state& a, const shared_state& b) {
-        return a.versions == b.versions && a.value == b.value;
+        return a.versions == b.versions && a.value == b.value && a.handoffs == b.handoffs;
     }
 };
 
-template <class State>
-inline constexpr bool is_flat<shared_state<State>> = is_flat<State>;
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class State>
-struct reused_dots<shared_state<State>> {
-    [[nodiscard]] static bool exist(const shared_state<State>& a, const shared_state<State>& b) {
+inline constexpr bool is_flat<replication::detail::shared_state<State>> = is_flat<State>;
+
+template <class State>
+struct reused_dots<replication::detail::shared_state<State>> {
+    [[nodiscard]] static bool exist(const auto& a, const auto& b) {
         return reused_dots<State>::exist(a.value, b.value);
     }
 };
@@ -75280,16 +75521,24 @@ struct reused_dots<shared_state<State>> {
 }
 
 template <class State>
-struct coterie::codec<coterie::crdt::detail::shared_state<State>> {
-    using shared = crdt::detail::shared_state<State>;
+struct coterie::codec<coterie::replication::detail::shared_state<State>> {
+    using shared = replication::detail::shared_state<State>;
 
     static void encode(writer& w, const shared& x) {
+        if (!x.handoffs.starts.empty()) {
+            w.version(2);
+            encode_to(w, x.handoffs.starts);
+        }
         w.boolean(x.is_second_hand);
         encode_to(w, x.versions);
         encode_to(w, x.value);
     }
     static expected<shared, decode_error> decode(reader& r) {
         shared x;
+        if (reader(r).fixed<std::uint8_t>() == 2) {
+            (void)r.version(2);
+            x.handoffs.starts = r.value<decltype(x.handoffs.starts)>();
+        }
         x.is_second_hand = r.boolean();
         x.versions = r.value<crdt::g_counter<>>();
         x.value = r.value<State>();
@@ -75297,14 +75546,23 @@ struct coterie::codec<coterie::crdt::detail::shared_state<State>> {
     }
 };
 
-// <coterie/crdt/detail/replicator/delta_log.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+// <coterie/replication/detail/replicator/delta_log.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 struct log_entry {
     std::vector<std::byte> bytes;
+    std::uint8_t version = 1;
 };
 
-template <delta_lattice State>
+struct log_header {
+    causality::replica_id start;
+
+    std::set<std::string> witnesses;
+
+    friend bool operator==(const log_header&, const log_header&) = default;
+};
+
+template <crdt::delta_lattice State>
 class delta_log {
 public:
     using shared = shared_state<State>;
@@ -75314,15 +75572,17 @@ public:
 
     [[nodiscard]] persist_token last() const noexcept { return last_; }
     [[nodiscard]] std::uint64_t snapshots() const noexcept { return snapshots_; }
+    [[nodiscard]] const log_header& header() const noexcept { return stored_; }
 
     expected<void, std::string> read(persist_token token, const log_entry& entry, bool is_snapshot,
-                                     shared& state, stored_lineage& of) {
+                                     shared& state) {
         reader r(entry.bytes, coterie::detail::stored_limits());
         if (r.boolean()) {
             if (!has_own_signature(r)) return unexpected("it holds another type of value");
-            of.name = r.value<causality::replica_id>();
-            of.witnesses = r.value<std::vector<std::string>>();
-            of.sealed = r.value<std::vector<causality::replica_id>>();
+            stored_.start = r.value<causality::replica_id>();
+            const auto witnesses = r.value<std::vector<std::string>>();
+            stored_.witnesses = {witnesses.begin(), witnesses.end()};
+            (void)r.value<std::vector<causality::replica_id>>();
         }
         const auto delta = r.value<shared>();
         if (!r.finish()) return unexpected(to_string(r.error()));
@@ -75333,44 +75593,50 @@ public:
     }
 
     template <class Output>
-    void append(const shared& delta, const shared& state, const lineage& of, Output& out) {
+    void append(const shared& delta, std::size_t size, const shared& state,
+                const log_header& latest, Output& out) {
+        const bool has_header = latest != stored_;
+        if (has_header) stored_ = latest;
 
         if (out.snapshot.has_value() && token_of_snapshot_ == last_)
-            return snapshot(state, of, out);
+            return snapshot(state, size, out);
 
-        log_entry entry = encode_entry(delta, of.is_changed() ? &of.stored() : nullptr);
+        const std::size_t longest_log = std::max(snapshot_after_bytes_, snapshot_bytes_);
+        log_entry entry;
+        if (size <= longest_log) entry = encode_entry(delta, has_header, size);
         ++last_;
-        if (entry.bytes.size() > max_record_) {
+        if (size > longest_log || entry.bytes.size() > max_record_) {
             token_of_snapshot_ = last_;
-            return snapshot(state, of, out);
+            return snapshot(state, size, out);
         }
         record_bytes_ += entry.bytes.size();
         out.records.push_back({.token = last_, .record = std::move(entry)});
-
-        if (record_bytes_ >= std::max(snapshot_after_bytes_, snapshot_bytes_))
-            snapshot(state, of, out);
+        if (record_bytes_ >= longest_log) snapshot(state, 0, out);
     }
 
 private:
     template <class Output>
-    void snapshot(const shared& state, const lineage& of, Output& out) {
-        log_entry entry = encode_entry(state, &of.stored());
+    void snapshot(const shared& state, std::size_t growth, Output& out) {
+        log_entry entry = encode_entry(state, true, snapshot_bytes_ + record_bytes_ + growth);
         snapshot_bytes_ = entry.bytes.size();
         record_bytes_ = 0;
         ++snapshots_;
         out.snapshot = {.covers = last_, .snapshot = std::move(entry)};
     }
 
-    [[nodiscard]] static log_entry encode_entry(const shared& content,
-                                                const stored_lineage* header) {
+    [[nodiscard]] log_entry encode_entry(const shared& content, bool has_header,
+                                         std::size_t size) const {
         log_entry entry;
+        entry.version = content.handoffs.starts.empty() ? 1 : 2;
+
+        entry.bytes.reserve(size + size / 8);
         writer w(entry.bytes);
-        w.boolean(header != nullptr);
-        if (header != nullptr) {
-            signature<State>::write(w);
-            encode_to(w, header->name);
-            encode_to(w, header->witnesses);
-            encode_to(w, header->sealed);
+        w.boolean(has_header);
+        if (has_header) {
+            crdt::detail::signature<State>::write(w);
+            encode_to(w, stored_.start);
+            encode_to(w, std::vector(stored_.witnesses.begin(), stored_.witnesses.end()));
+            w.varint(0);
         }
         encode_to(w, content);
         return entry;
@@ -75379,14 +75645,15 @@ private:
     [[nodiscard]] static bool has_own_signature(reader& r) {
         std::vector<std::byte> bytes;
         writer w(bytes);
-        signature<State>::write(w);
+        crdt::detail::signature<State>::write(w);
         reader own(bytes);
-        check_tree(own, r);
+        crdt::detail::check_tree(own, r);
         return r.ok();
     }
 
     std::size_t max_record_;
     std::size_t snapshot_after_bytes_;
+    log_header stored_;
     persist_token last_ = 0;
 
     persist_token token_of_snapshot_ = 0;
@@ -75398,8 +75665,8 @@ private:
 }
 
 template <>
-struct coterie::codec<coterie::crdt::detail::log_entry> {
-    using entry = crdt::detail::log_entry;
+struct coterie::codec<coterie::replication::detail::log_entry> {
+    using entry = replication::detail::log_entry;
 
     static void encode(writer& w, const entry& x) { w.raw(x.bytes); }
     static expected<entry, decode_error> decode(reader& r) {
@@ -75408,14 +75675,176 @@ struct coterie::codec<coterie::crdt::detail::log_entry> {
     }
 };
 
-// <coterie/crdt/detail/replicator/mesh_message.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+template <>
+struct coterie::versioned_codec<coterie::replication::detail::log_entry> {
+    using entry = replication::detail::log_entry;
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+    static constexpr auto all_bytes = &entry::bytes;
 
-enum class notice : std::uint8_t {
-    asks_if_complete = 1,
-    is_complete,
-    departs,
+    static std::uint8_t version_of(const entry& x) { return x.version; }
+    static void encode(writer& w, const entry& x, std::uint8_t  ) { encode_to(w, x); }
+    static auto decode(reader& r, std::uint8_t  ) { return codec<entry>::decode(r); }
 };
+
+// <coterie/replication/detail/replicator/state_summary.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+struct field_summary {
+    std::vector<std::uint64_t> cells;
+    std::vector<std::byte> context;
+    COTERIE_FIELDS(cells, context)
+
+    [[nodiscard]] std::array<std::size_t, 3> cells_of(std::uint64_t hash) const noexcept {
+        const std::size_t third = cells.size() / 3;
+        std::array<std::size_t, 3> places{};
+        for (std::size_t i = 0; i < places.size(); ++i)
+            places[i] =
+                i * third + static_cast<std::size_t>(coterie::detail::mix64(hash + i) % third);
+        return places;
+    }
+    void toggle(std::span<const std::uint64_t> hashes) noexcept {
+        for (const std::uint64_t hash : hashes)
+            for (const std::size_t place : cells_of(hash)) cells[place] ^= hash;
+    }
+    [[nodiscard]] bool may_differ(std::uint64_t hash) const noexcept {
+        return std::ranges::all_of(cells_of(hash), [this](std::size_t i) { return cells[i] != 0; });
+    }
+    friend bool operator==(const field_summary&, const field_summary&) = default;
+};
+
+using state_summary = std::map<std::string, field_summary>;
+
+template <class Value>
+concept value_over_dots =
+    std::derived_from<Value, crdt::detail::causal_value<Value, typename Value::store_type,
+                                                        typename Value::replica_type>>;
+
+template <class Value, class Keep>
+[[nodiscard]] Value select_rows(const Value& value, const Keep& keep) {
+    Value some{};
+    if constexpr (value_over_dots<Value>) {
+        typename Value::context_type alive;
+        const auto& store = crdt::detail::causal_access::whole(value).store();
+        store.for_each_dot([&alive](const auto& event) { alive.insert(event); });
+        value.context().without(alive).for_each_range([&](const auto& removed) {
+            if (keep(removed.replica, removed.first, removed.last))
+                crdt::detail::causal_access::state(some).context.insert_range(removed);
+        });
+    } else if constexpr (crdt::detail::has_journal<Value>) {
+        some = crdt::detail::container_access::select(value, keep);
+    } else if constexpr (std::same_as<Value, ledger>) {
+        for (const auto& [id, record] : value.starts)
+            if (keep(id, record)) some.starts.emplace(id, record);
+    } else if (keep(value)) {
+        some = value;
+    }
+    return some;
+}
+
+class summarizer {
+public:
+    explicit summarizer(std::uint64_t session) noexcept : key_{session, 0} {}
+
+    template <class State>
+    [[nodiscard]] state_summary summarize(const shared_state<State>& state, bool is_fine) const {
+        state_summary summary;
+        add(state.value, "v", is_fine, summary);
+        if (!summary.empty()) add(state.handoffs, "l", is_fine, summary);
+        return summary;
+    }
+
+    template <class State>
+    [[nodiscard]] shared_state<State> missing(const shared_state<State>& state,
+                                              const state_summary& theirs) const {
+        return {.value = missing(state.value, "v", theirs),
+                .versions = state.versions,
+                .handoffs = missing(state.handoffs, "l", theirs),
+                .is_second_hand = true};
+    }
+
+private:
+    struct hashed_rows {
+        std::vector<std::uint64_t> hashes;
+        std::size_t bytes = 0;
+    };
+
+    template <class Value>
+    [[nodiscard]] hashed_rows hash_rows(const Value& value) const {
+        hashed_rows rows;
+        std::vector<std::byte> bytes;
+        (void)detail::select_rows(value, [&](const auto&... fields) {
+            bytes.clear();
+            writer w(bytes);
+            (coterie::encode_to(w, fields), ...);
+            rows.hashes.push_back(hash_of(key_, std::span<const std::byte>(bytes)));
+            rows.bytes += bytes.size();
+            return false;
+        });
+        return rows;
+    }
+
+    template <class Value>
+    void add(const Value& value, const std::string& path, bool is_fine, state_summary& all) const {
+        if constexpr (crdt::detail::crdt_struct<Value>) {
+            char index = 0;
+            const auto add_field = [&](const auto& field) {
+                this->add(field, path + index++, is_fine, all);
+            };
+            crdt::detail::for_each_field(add_field, crdt::detail::fields_of(value));
+        } else if (!(value == Value())) {
+            const hashed_rows rows = hash_rows(value);
+            std::size_t cells = is_fine ? rows.bytes / 256 : 0;
+            while (cells < rows.bytes / (cells + 1)) ++cells;
+            field_summary& summary = all[path];
+            summary.cells.resize(3 + std::min(cells, 3 * rows.hashes.size()));
+            summary.toggle(rows.hashes);
+            if constexpr (value_over_dots<Value>)
+                summary.context = coterie::encode(value.context());
+        }
+    }
+
+    template <crdt::detail::crdt_struct Struct>
+    [[nodiscard]] Struct missing(const Struct& value, const std::string& path,
+                                 const state_summary& theirs) const {
+        Struct delta;
+        char index = 0;
+        const auto fill = [&](auto& news, const auto& field) {
+            news = this->missing(field, path + index++, theirs);
+        };
+        crdt::detail::for_each_field(fill, crdt::detail::fields_of(delta),
+                                     crdt::detail::fields_of(value));
+        return delta;
+    }
+
+    template <class Value>
+    [[nodiscard]] Value missing(const Value& value, const std::string& path,
+                                const state_summary& theirs) const {
+        const auto found = theirs.find(path);
+        if (found == theirs.end() || found->second.cells.size() < 3) return value;
+        const std::vector<std::uint64_t> hashes = hash_rows(value).hashes;
+        field_summary both = found->second;
+        both.toggle(hashes);
+        auto hash = hashes.begin();
+        Value delta =
+            detail::select_rows(value, [&](const auto&...) { return both.may_differ(*hash++); });
+        if constexpr (value_over_dots<Value>) {
+            const auto seen = decode<typename Value::context_type>(both.context);
+            if (!seen.has_value()) return value;
+            auto& news = crdt::detail::causal_access::state(delta);
+            news.store() = crdt::detail::causal_access::whole(value).store().since(*seen);
+            news.context.merge(value.context().without(*seen));
+        }
+        return delta;
+    }
+
+    hash_key key_;
+};
+
+}
+
+// <coterie/replication/detail/replicator/mesh_message.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
 struct progress_report {
     std::uint64_t session = 0;
@@ -75423,21 +75852,56 @@ struct progress_report {
 
     std::map<std::uint64_t, std::uint64_t> confirmed;
 
-    [[nodiscard]] bool tells(notice what) const {
-        const auto own = confirmed.find(session);
-        return own != confirmed.end() && own->second == static_cast<std::uint64_t>(what);
-    }
+    [[nodiscard]] bool announces_version_2() const { return confirmed.contains(session); }
 
     friend bool operator==(const progress_report&, const progress_report&) = default;
 };
 
-template <delta_lattice State>
+enum class data_level : std::uint8_t {
+    waiting,
+
+    heard_all,
+    almost_complete = 31,
+    complete,
+};
+
+struct round_response {
+    std::uint64_t round = 0;
+    std::uint64_t position = 0;
+    data_level level = data_level::waiting;
+    COTERIE_FIELDS(round, position, level)
+
+    friend bool operator==(const round_response&, const round_response&) = default;
+};
+
+struct link_header {
+    std::uint64_t session = 0;
+    std::uint64_t receiver = 0;
+    std::uint64_t number = 0;
+    std::uint64_t incarnation = 0;
+    data_level level = data_level::waiting;
+    std::uint64_t round = 0;
+    round_response response{};
+    std::uint64_t offer =
+        0;
+    bool wants_reply = false;
+    bool declines_handoff = false;
+    bool is_departing = false;
+    COTERIE_FIELDS(session, receiver, number, incarnation, level, round, response, offer,
+                   wants_reply, declines_handoff, is_departing)
+
+    friend bool operator==(const link_header&, const link_header&) = default;
+};
+
+template <crdt::delta_lattice State>
 struct mesh_message {
-    std::optional<anti_entropy_message<shared_state<State>>> exchange = std::nullopt;
+    std::optional<crdt::anti_entropy_message<shared_state<State>>> exchange = std::nullopt;
     std::optional<progress_report> report = std::nullopt;
+    std::optional<link_header> header = std::nullopt;
+    std::optional<state_summary> summary = std::nullopt;
 
     [[nodiscard]] bool is_request() const noexcept {
-        return !exchange.has_value() && !report.has_value();
+        return !exchange.has_value() && !report.has_value() && !header.has_value();
     }
 
     friend bool operator==(const mesh_message&, const mesh_message&) = default;
@@ -75446,8 +75910,8 @@ struct mesh_message {
 }
 
 template <>
-struct coterie::codec<coterie::crdt::detail::progress_report> {
-    using report = crdt::detail::progress_report;
+struct coterie::codec<coterie::replication::detail::progress_report> {
+    using report = replication::detail::progress_report;
 
     static void encode(writer& w, const report& x) {
         w.fixed(x.session);
@@ -75473,153 +75937,213 @@ struct coterie::codec<coterie::crdt::detail::progress_report> {
 };
 
 template <class State>
-struct coterie::codec<coterie::crdt::detail::mesh_message<State>> {
-    using message = crdt::detail::mesh_message<State>;
+struct coterie::codec<coterie::replication::detail::mesh_message<State>> {
+    using message = replication::detail::mesh_message<State>;
 
     static void encode(writer& w, const message& m) {
+        if (m.header.has_value()) {
+            const std::size_t begin = w.size();
+            w.version(2);
+            encode_to(w, *m.header);
+            encode_to(w, m.summary);
+            w.fixed(crc32c(w.written_since(begin)));
+        }
         encode_to(w, m.exchange);
         encode_to(w, m.report);
     }
     static expected<message, decode_error> decode(reader& r) {
         message m;
+        if (reader(r).fixed<std::uint8_t>() == 2) {
+            const std::size_t begin = r.offset();
+            (void)r.version(2);
+            m.header = r.value<replication::detail::link_header>();
+            m.summary = r.value<decltype(m.summary)>();
+            const std::uint32_t sum = crc32c(r.read_since(begin));
+            if (r.fixed<std::uint32_t>() != sum) r.fail(decode_errc::damaged);
+        }
         m.exchange = r.value<decltype(m.exchange)>();
         m.report = r.value<decltype(m.report)>();
         return r.result(std::move(m));
     }
 };
 
-// <coterie/crdt/detail/replicator/delta_mesh.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+template <class State>
+struct coterie::versioned_codec<coterie::replication::detail::mesh_message<State>> {
+    using message = replication::detail::mesh_message<State>;
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
 
-template <delta_lattice State>
+    static std::uint8_t version_of(const message& m) { return m.header.has_value() ? 2 : 1; }
+    static void encode(writer& w, const message& m, std::uint8_t  ) { encode_to(w, m); }
+    static auto decode(reader& r, std::uint8_t  ) { return codec<message>::decode(r); }
+};
+
+// <coterie/replication/detail/replicator/peer_link.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+enum class peer_version : std::uint8_t {
+    unknown,
+    first,
+    second
+};
+
+struct peer_start {
+    std::uint64_t number = 0;
+    peer_version speaks = peer_version::unknown;
+    std::optional<progress_report> report;
+    link_header heard;
+    link_header told;
+    bool is_reply_due = false;
+    steady_time retry_at = steady_time::min();
+    std::uint64_t retries = 0;
+
+    std::uint64_t round = 0;
+    round_response synced;
+    round_response given;
+    std::uint64_t fetched = 0;
+    std::uint64_t fetches = 0;
+    std::uint64_t version = 0;
+};
+
+template <class State>
+struct peer_link : crdt::detail::sync_peer<shared_state<State>, std::string> {
+    using shared = shared_state<State>;
+    static constexpr bool is_managed = true;
+
+    peer_start start;
+    std::uint64_t next_held = 0;
+
+    bool has_left = false;
+
+    void forget_start() { start = {}; }
+    [[nodiscard]] bool reads(const shared& delta) const noexcept {
+        return start.speaks == peer_version::second || delta.handoffs.starts.empty();
+    }
+    [[nodiscard]] static shared readable(shared delta) {
+        delta.handoffs = {};
+        return delta;
+    }
+
+    [[nodiscard]] std::uint64_t position() const noexcept {
+        return this->lacks_state() ? 0 : this->confirmed;
+    }
+    [[nodiscard]] bool seems_down() const noexcept {
+        return start.retries >= 30 || this->is_silent();
+    }
+    [[nodiscard]] bool has_id() const noexcept { return start.heard.number > 0 && !has_left; }
+
+    [[nodiscard]] causality::replica_id id() const {
+        return {id_of_node(this->at), start.heard.incarnation};
+    }
+    [[nodiscard]] bool accepts_handoff() const noexcept {
+        return has_id() && !start.heard.declines_handoff;
+    }
+};
+
+}
+
+// <coterie/replication/detail/replicator/delta_mesh.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+template <crdt::delta_lattice State>
 class delta_mesh {
 public:
     using shared = shared_state<State>;
     using message = mesh_message<State>;
+    using link = peer_link<State>;
 
     using output = protocol_output<std::string, message, shared>;
 
-    delta_mesh(const std::vector<std::string>& names, const anti_entropy_options& options,
+    delta_mesh(const std::vector<std::string>& names, const crdt::anti_entropy_options& options,
                std::chrono::nanoseconds relay_delay)
-        : exchange_(0, {}, shared{.is_second_hand = true}, options), relay_delay_(relay_delay) {
-        exchange_.forwards_ = false;
+        : exchange_(0, shared{.is_second_hand = true}, options), relay_delay_(relay_delay) {
         for (const std::string& name : names) add_peer(name);
     }
 
     void run_on(const std::string& name, std::uint64_t session, std::size_t max_message) {
         name_ = name;
         remove_peer(name);
-        exchange_.session_ = session;
-        std::size_t& part = exchange_.options_.max_part_bytes;
-        part = std::min(part, max_message / 2 + 1);
+        exchange_.run_on(session, max_message);
+        max_summary_ = max_message / 2;
     }
 
-    [[nodiscard]] shared& state() noexcept { return exchange_.state_; }
-    [[nodiscard]] const shared& state() const noexcept { return exchange_.state_; }
+    void set_incarnation(std::uint64_t incarnation) noexcept { own_.incarnation = incarnation; }
+    void decline_handoffs() noexcept { own_.declines_handoff = true; }
+
+    [[nodiscard]] shared& state() noexcept { return exchange_.state(); }
+    [[nodiscard]] const shared& state() const noexcept { return exchange_.state(); }
 
     std::uint64_t publish(shared delta, steady_time now) {
-        enqueue(std::move(delta), {}, now);
-        ++version_;
-        return exchange_.next_;
+        if (delta.value != State()) ++version_;
+        return enqueue(std::move(delta), std::nullopt, now);
     }
 
     void relay_all(steady_time now) { relay(steady_time::max(), now); }
 
-    void add_peer(const std::string& name) {
-        exchange_.add_peer(name);
-        links_.try_emplace(name, link{.next_held = end_of_held(), .is_vouched_for = is_complete_});
-        absent_.erase(name);
-    }
-    void remove_peer(const std::string& name) {
-        exchange_.remove_peer(name);
-        links_.erase(name);
-        absent_.erase(name);
-        std::erase_if(leavers_, [&name](const peer& p) { return p.at == name; });
+    std::uint64_t flush(steady_time now) {
+        relay_all(now);
+        return publish({}, now);
     }
 
-    void lose_peer(const std::string& name) {
-        if (name == name_) return;
-        note_versions();
-        const auto former = links_.extract(name);
-        if (absent_.size() < most_former_peers)
-            absent_.try_emplace(name, former.empty() ? 0 : former.mapped().version);
-        exchange_.remove_peer(name);
+    void add_peer(const std::string& name);
+    void remove_peer(const std::string& name);
+
+    void lose_peer(const std::string& name);
+
+    void retire_peer(const std::string& name);
+
+    void set_seeds(const std::vector<std::string>& names);
+    void stop_awaiting(const std::string& seed) {
+        if (seeds_.contains(seed)) seeds_[seed] = false;
+    }
+    [[nodiscard]] std::span<const link> links() const noexcept { return exchange_.peers(); }
+    [[nodiscard]] const link* find_peer(const std::string& name) const {
+        const auto found = std::ranges::find(links(), name, &link::at);
+        return found == links().end() || found->has_left ? nullptr : &*found;
+    }
+    [[nodiscard]] std::vector<std::string> peers() const;
+
+    [[nodiscard]] const std::map<std::string, std::uint64_t>& absent() const noexcept {
+        return absent_;
     }
 
-    void retire_peer(const std::string& name) {
-        const peer* const known = exchange_.find(name);
-        peer leaver = known != nullptr ? *known : peer{.at = name, .state_from = 1};
-        leaver.outgoing.reset();
-        remove_peer(name);
-        leavers_.push_back(std::move(leaver));
-        if (leavers_.size() > most_former_peers) leavers_.pop_front();
-    }
-    [[nodiscard]] bool has_peer(const std::string& name) const { return links_.contains(name); }
-    [[nodiscard]] std::vector<std::string> peers() const {
-        std::vector<std::string> names;
-        names.reserve(links_.size());
-        for (const auto& entry : links_) names.push_back(entry.first);
-        return names;
+    [[nodiscard]] std::uint64_t peer_changes() const noexcept { return peer_changes_; }
+
+    [[nodiscard]] std::vector<std::uint64_t> confirmed() const;
+
+    [[nodiscard]] bool was_confirmed(std::uint64_t position) const noexcept {
+        return most_confirmed_ > 0 && most_confirmed_ >= position;
     }
 
-    [[nodiscard]] bool has_state_of(const std::string& name) const {
-        const auto found = links_.find(name);
-        return found != links_.end() && found->second.has_sent_state;
+    [[nodiscard]] bool was_ledger_confirmed(std::uint64_t position) const noexcept {
+        return most_confirmed_with_ledger_ >= position;
     }
 
-    [[nodiscard]] bool is_full_mesh() const {
-        const auto agrees = [own = hash_of_nodes()](const auto& entry) {
-            const std::optional<progress_report>& report = entry.second.report;
-            return report.has_value() && report->nodes == own;
-        };
-        return !links_.empty() && std::ranges::all_of(links_, agrees);
-    }
+    std::uint64_t begin_round() noexcept { return wanted_round_ = last_round_ + 1; }
 
-    [[nodiscard]] std::vector<std::uint64_t> confirmed() const {
-        std::vector<std::uint64_t> numbers;
-        numbers.reserve(links_.size());
-        for (const peer& p : exchange_.peers_) numbers.push_back(confirmed_by(p));
-        std::sort(numbers.rbegin(), numbers.rend());
-        return numbers;
-    }
+    [[nodiscard]] std::vector<std::string> peers_before(std::uint64_t round,
+                                                        std::uint64_t position = 0) const;
+    [[nodiscard]] bool is_complete() const noexcept { return own_.level == data_level::complete; }
 
-    [[nodiscard]] bool was_confirmed(std::uint64_t number) const noexcept {
-        return most_confirmed_ > 0 && most_confirmed_ >= number;
-    }
+    [[nodiscard]] std::string find_awaited() const;
 
-    std::uint64_t depart(steady_time now, output& out);
+    std::uint64_t begin_stop(bool departs, steady_time now, output& out);
 
     [[nodiscard]] std::string find_lagging() const;
 
-    std::string find_awaited();
-
-    void ask_if_complete(steady_time now, output& out);
-
-    expected<void, anti_entropy_errc> receive(const std::string& from, const message& m,
-                                              steady_time now, output& out);
+    expected<void, crdt::anti_entropy_errc> receive(const std::string& from, const message& m,
+                                                    steady_time now, output& out);
     void tick(steady_time now, output& out);
 
-    [[nodiscard]] steady_time next_deadline() const noexcept {
-        return std::min(review_at_, exchange_.next_deadline().value_or(steady_time::max()));
-    }
+    [[nodiscard]] steady_time next_deadline() const noexcept;
 
-    [[nodiscard]] anti_entropy_status status() const noexcept { return exchange_.status(); }
+    [[nodiscard]] crdt::anti_entropy_status status() const noexcept;
     [[nodiscard]] std::uint64_t relayed() const noexcept { return relayed_; }
 
 private:
-    using exchange = anti_entropy<shared, std::string>;
-    using peer = typename exchange::peer;
 
     static constexpr std::size_t most_former_peers = 64;
 
-    struct link {
-        std::uint64_t next_held = 0;
-        std::optional<progress_report> report = std::nullopt;
-        bool has_sent_state = false;
-        bool is_vouched_for = false;
-        bool vouches = false;
-        std::uint64_t version = 0;
-    };
     struct held_delta {
         shared delta;
         std::string sender;
@@ -75628,299 +76152,94 @@ private:
         steady_time relay_at;
     };
 
-    [[nodiscard]] static std::uint64_t confirmed_by(const peer& p) noexcept {
-        return p.lacks_state() ? 0 : p.confirmed;
+    std::uint64_t enqueue(shared delta, std::optional<std::string> only, steady_time now) {
+        exchange_.make_room();
+        exchange_.buffer(std::move(delta), {.only = std::move(only)});
+        exchange_.wake(now);
+        return exchange_.next();
     }
-    [[nodiscard]] std::uint64_t hash_of_nodes() const {
-        std::uint64_t sum = hash_of(hash_key(), name_);
-        for (const auto& entry : links_) sum += hash_of(hash_key(), entry.first);
-        return sum;
-    }
+
+    void note_peer_change();
+    void note_versions();
+    expected<void, crdt::anti_entropy_errc> take_exchange(
+        link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out);
+    void take_header(link& from, const link_header& header, steady_time now);
+    void take_report(link& from, const progress_report& report, steady_time now);
+    [[nodiscard]] link_header header_for(const link& to) const noexcept;
+    [[nodiscard]] steady_time time_to_talk(const link& to) const noexcept;
+    void talk(link& to, steady_time now, output& out);
+    void add_headers(output& out);
+
     [[nodiscard]] std::uint64_t end_of_held() const noexcept { return first_held_ + held_.size(); }
     [[nodiscard]] const held_delta& held_at(std::uint64_t position) const {
         return held_[static_cast<std::size_t>(position - first_held_)];
     }
-
-    void enqueue(shared delta, delta_route<std::string> to, steady_time now) {
-        exchange_.make_room();
-        exchange_.buffer(std::move(delta), std::move(to));
-        exchange_.wake(now);
-    }
-    void take_report(link& from, const progress_report& report) const;
+    void hold(const link& sender, const shared& news, bool came_in_parts, steady_time now);
     [[nodiscard]] std::optional<steady_time> relay_time(const held_delta& held,
-                                                        const peer& to) const;
+                                                        const link& to) const;
     void relay(steady_time due_by, steady_time now);
-    void relay_to(const peer& to, std::uint64_t& position, steady_time due_by, steady_time now);
+    void relay_to(link& to, steady_time due_by, steady_time now);
     [[nodiscard]] progress_report progress() const;
     void report_progress(output& out);
-    bool request_reports(output& out) const;
 
-    static void send_report(const std::string& to, const progress_report& report, output& out) {
-        out.messages.push_back({.to = to, .message = {.report = report}, .via = channel::stream});
+    static void send_report(const link& to, const progress_report& report, output& out) {
+        out.messages.push_back(
+            {.to = to.at, .message = {.report = report}, .via = channel::stream});
     }
-    void send_notice(const std::string& to, notice what, output& out) const {
-        progress_report report = progress();
-        report.confirmed[report.session] = static_cast<std::uint64_t>(what);
-        send_report(to, report, out);
-    }
-    void note_versions();
-    expected<void, anti_entropy_errc> take_exchange(peer& sender,
-                                                    const typename exchange::message& m,
-                                                    steady_time now, output& out);
-    void pass_messages(output& out);
+
+    void fetch(steady_time now, output& out);
+    void extend_fetch(steady_time now);
+    void send_state(link& to, const state_summary& summary, steady_time now, output& out);
+    [[nodiscard]] bool is_round_due(const link& with) const noexcept;
+    void advance_rounds(link& with, steady_time now);
+    [[nodiscard]] std::string find_unheard() const;
+    void review_level();
 
     std::string name_;
-    exchange exchange_;
-    typename exchange::output exchanged_;
+    crdt::detail::delta_exchange<link, output> exchange_;
+    link_header own_;
+    std::uint64_t last_header_ = 0;
+    std::map<std::string, std::uint64_t> absent_;
+    std::map<std::string, bool> seeds_;
+    std::uint64_t peer_changes_ = 0;
+    std::uint64_t version_ = 1;
+    std::uint64_t most_confirmed_ = 0;
+    std::uint64_t most_confirmed_with_ledger_ = 0;
+
     std::chrono::nanoseconds relay_delay_;
-    std::map<std::string, link> links_;
     std::deque<held_delta> held_;
     std::uint64_t first_held_ = 0;
     progress_report reported_;
     steady_time review_at_ = steady_time::max();
     std::uint64_t relayed_ = 0;
 
-    std::uint64_t version_ = 1;
-    std::uint64_t most_confirmed_ = 0;
-
-    std::map<std::string, std::uint64_t> absent_;
-    std::deque<peer> leavers_;
-    steady_time ask_at_ = steady_time::min();
-    bool is_complete_ = false;
-    bool is_departing_ = false;
+    std::size_t max_summary_ = 0;
+    steady_time fetch_until_ = steady_time::max();
+    bool may_be_far_behind_ = true;
+    std::uint64_t last_round_ = 0;
+    std::uint64_t wanted_round_ = 1;
+    std::uint64_t round_for_level_ = 1;
 };
 
-template <delta_lattice State>
-expected<void, anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
-                                                             const message& m, steady_time now,
-                                                             output& out) {
-    const bool is_delta = m.exchange.has_value() &&
-                          (m.exchange->delta.has_value() ||
-                           (m.exchange->part.has_value() && !m.exchange->part->is_acknowledgement));
-
-    if (is_delta && is_departing_) return {};
-    peer* const sender = exchange_.find(from);
-    if (sender == nullptr) {
-        const auto leaver = std::ranges::find(leavers_, from, &peer::at);
-        if (!is_delta || leaver == leavers_.end())
-            return exchange_.refuse(anti_entropy_errc::unknown_peer);
-        return take_exchange(*leaver, *m.exchange, now, out);
-    }
-    link& known = links_[from];
-    if (m.report.has_value()) {
-        take_report(known, *m.report);
-        if (find_awaited().empty() && known.is_vouched_for &&
-            m.report->tells(notice::asks_if_complete))
-            send_notice(from, notice::is_complete, out);
-    }
-    if (m.is_request()) send_report(from, progress(), out);
-    if (!m.exchange.has_value()) return {};
-
-    const bool lacked_state = sender->lacks_state();
-    const std::optional<std::uint64_t> session = sender->session;
-    const auto taken = take_exchange(*sender, *m.exchange, now, out);
-    most_confirmed_ = std::max(most_confirmed_, confirmed_by(*sender));
-    if (session.has_value() && session != sender->session) {
-        known.version = 0;
-        known.is_vouched_for = is_complete_;
-    }
-
-    if (lacked_state && !sender->lacks_state()) send_report(from, progress(), out);
-    return taken;
 }
 
-template <delta_lattice State>
-expected<void, anti_entropy_errc> delta_mesh<State>::take_exchange(
-    peer& sender, const typename exchange::message& m, steady_time now, output& out) {
-    const auto taken = exchange_.receive_from(&sender, m, now, exchanged_);
-    for (auto& change : exchanged_.events) {
-        ++version_;
-        held_.push_back({.delta = change.event.delta,
-                         .sender = sender.at,
-                         .session = m.session,
-                         .up_to = sender.received,
-                         .relay_at = saturating_add(now, relay_delay_)});
-        out.events.push_back(std::move(change.event.delta));
-    }
-    pass_messages(out);
-    review_at_ = std::min(review_at_, exchange_.after_interval(now));
-    return taken;
-}
+// <coterie/replication/detail/replicator/inheritance.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-template <delta_lattice State>
-void delta_mesh<State>::take_report(link& from, const progress_report& report) const {
-    const auto own = report.confirmed.find(exchange_.session_);
-    const bool is_state_here = own != report.confirmed.end() && own->second > 0;
-    if (is_state_here) from.has_sent_state = true;
-    if (is_state_here && report.tells(notice::is_complete)) from.vouches = true;
-    if (report.tells(notice::departs)) from.version = version_;
-    from.report = report;
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::tick(steady_time now, output& out) {
-    if (now >= review_at_) {
-        relay(now, now);
-        report_progress(out);
-        const bool is_pending = request_reports(out) || !held_.empty();
-        review_at_ = is_pending ? exchange_.after_interval(now) : steady_time::max();
-    }
-    exchange_.tick(now, exchanged_);
-    pass_messages(out);
-}
-
-template <delta_lattice State>
-std::optional<steady_time> delta_mesh<State>::relay_time(const held_delta& held,
-                                                         const peer& to) const {
-    constexpr steady_time at_once = steady_time::min();
-    if (held.sender == to.at) return std::nullopt;
-    const auto sender = links_.find(held.sender);
-    if (held.delta.is_second_hand || sender == links_.end() || !to.session.has_value())
-        return at_once;
-
-    const std::optional<progress_report>& report = sender->second.report;
-    if (!report.has_value() || report->session != held.session) return held.relay_at;
-    const auto confirmed = report->confirmed.find(*to.session);
-    if (confirmed == report->confirmed.end()) return at_once;
-    if (confirmed->second < held.up_to) return held.relay_at;
-    return std::nullopt;
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::relay(steady_time due_by, steady_time now) {
-    std::uint64_t first_needed = end_of_held();
-    for (const peer& p : exchange_.peers_) {
-        std::uint64_t& position = links_[p.at].next_held;
-
-        if (!p.is_state_sent()) position = end_of_held();
-        relay_to(p, position, due_by, now);
-        first_needed = std::min(first_needed, position);
-    }
-    for (; first_held_ < first_needed; ++first_held_) held_.pop_front();
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::relay_to(const peer& to, std::uint64_t& position, steady_time due_by,
-                                 steady_time now) {
-    std::uint64_t end_of_due = end_of_held();
-    for (; end_of_due > position; --end_of_due) {
-        const std::optional<steady_time> time = relay_time(held_at(end_of_due - 1), to);
-        if (time.has_value() && *time <= due_by) break;
-    }
-    if (position < end_of_due) {
-        shared missing{.is_second_hand = true};
-        for (; position < end_of_due; ++position) {
-            if (relay_time(held_at(position), to).has_value())
-                missing.merge(held_at(position).delta);
-        }
-        enqueue(std::move(missing), {.only = to.at}, now);
-        ++relayed_;
-    }
-    while (position < end_of_held() && !relay_time(held_at(position), to).has_value()) ++position;
-}
-
-template <delta_lattice State>
-progress_report delta_mesh<State>::progress() const {
-    progress_report report;
-    report.session = exchange_.session_;
-    report.nodes = hash_of_nodes();
-    for (const peer& p : exchange_.peers_) {
-        if (p.session.has_value() && !p.is_silent()) report.confirmed[*p.session] = confirmed_by(p);
-    }
-    return report;
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::report_progress(output& out) {
-    progress_report report = progress();
-    if (report == reported_) return;
-    for (const peer& p : exchange_.peers_) {
-        if (!p.lacks_state() && !p.is_silent()) send_report(p.at, report, out);
-    }
-    reported_ = std::move(report);
-}
-
-template <delta_lattice State>
-bool delta_mesh<State>::request_reports(output& out) const {
-    bool is_any_missing = false;
-    for (const peer& p : exchange_.peers_) {
-        if (p.lacks_state() || has_state_of(p.at)) continue;
-        out.messages.push_back({.to = p.at, .message = {}});
-        is_any_missing = true;
-    }
-    return is_any_missing;
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::pass_messages(output& out) {
-    for (auto& m : exchanged_.messages)
-        out.messages.push_back(
-            {.to = std::move(m.to), .message = {.exchange = std::move(m.message)}, .via = m.via});
-    exchanged_.clear();
-}
-
-template <delta_lattice State>
-std::uint64_t delta_mesh<State>::depart(steady_time now, output& out) {
-    is_departing_ = true;
-    relay_all(now);
-    note_versions();
-    for (const peer& p : exchange_.peers_) send_notice(p.at, notice::departs, out);
-
-    enqueue({}, {}, now);
-    return exchange_.next_;
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::note_versions() {
-    for (const peer& p : exchange_.peers_) {
-        link& known = links_[p.at];
-        if (!p.is_behind(exchange_.next_) && known.next_held == end_of_held())
-            known.version = version_;
-    }
-}
-
-template <delta_lattice State>
-std::string delta_mesh<State>::find_lagging() const {
-    for (const auto& [name, version] : absent_)
-        if (version < version_) return name;
-    for (const auto& [name, known] : links_)
-        if (known.version < version_) return name;
-    return {};
-}
-
-template <delta_lattice State>
-std::string delta_mesh<State>::find_awaited() {
-    if (is_complete_) return {};
-    bool is_vouched = false;
-    for (const auto& [name, known] : links_) {
-        if (!known.has_sent_state) return name;
-        is_vouched = is_vouched || known.vouches;
-    }
-    if (!is_vouched && !absent_.empty()) return absent_.begin()->first;
-    is_complete_ = !links_.empty();
-    return {};
-}
-
-template <delta_lattice State>
-void delta_mesh<State>::ask_if_complete(steady_time now, output& out) {
-    if (absent_.empty() || now < ask_at_) return;
-    ask_at_ = exchange_.after_interval(now);
-    for (const peer& p : exchange_.peers_) send_notice(p.at, notice::asks_if_complete, out);
-}
-
-}
-
-// <coterie/crdt/detail/replicator/take_over.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+using causality::replica_id;
+using crdt::detail::crdt_struct;
+using crdt::detail::fields_of;
+using crdt::detail::for_each_field;
 
 template <class Value>
 struct inheritance {
     static constexpr bool has_shares = false;
-    static constexpr bool has_quota = std::same_as<Value, bounded_counter<>>;
+    static constexpr bool has_quota = std::same_as<Value, crdt::bounded_counter<>>;
 };
 template <class Key, class Value>
-struct inheritance<or_map<Key, Value>> {
-    static constexpr bool has_shares = shareable<typename innermost<Value>::type>;
+struct inheritance<crdt::or_map<Key, Value>> {
+    static constexpr bool has_shares =
+        crdt::detail::shareable<typename crdt::detail::innermost<Value>::type>;
     static constexpr bool has_quota = inheritance<Value>::has_quota;
 };
 template <class... Field>
@@ -75929,147 +76248,123 @@ struct inheritance<std::tuple<Field&...>> {
     static constexpr bool has_quota = (inheritance<Field>::has_quota || ...);
 };
 template <crdt_struct Struct>
-struct inheritance<Struct> : inheritance<fields_tuple<Struct>> {};
+struct inheritance<Struct> : inheritance<crdt::detail::fields_tuple<Struct>> {};
 
-class share_mover {
+class share_folder {
 public:
-    share_mover(const causality::replica_id& me, const lineage& owned, const g_counter<>& versions)
-        : me_(me), lineage_(&owned), active_(owned.active_name(versions)) {}
+    share_folder(const replica_id& me, const std::set<replica_id>& inherited)
+        : me_(me), inherited_(&inherited) {}
 
     template <class Value>
-    bool move_in(Value& value, Value& delta) {
-        if constexpr (!inheritance<Value>::has_shares) {
-            return false;
-        } else if constexpr (crdt_struct<Value>) {
-            bool has_moved = false;
-            const auto move_field = [&](auto& field, auto& changes) {
-                has_moved = this->move_in(field, changes) || has_moved;
-            };
-            detail::for_each_field(move_field, detail::fields_of(value), detail::fields_of(delta));
-            return has_moved;
-        } else {
-            return move_in_map(value, delta);
+    void fold(Value& value, Value& delta) {
+        using access = crdt::detail::causal_access;
+        if constexpr (crdt_struct<Value>) {
+            const auto fold_field = [this](auto& field, auto& news) { this->fold(field, news); };
+            detail::for_each_field(fold_field, detail::fields_of(value), detail::fields_of(delta));
+        } else if constexpr (inheritance<Value>::has_shares) {
+            const auto next = value.context().next(me_);
+            if (!next.has_value()) return;
+            next_ = *next;
+            Value moves;
+            auto& state = access::state(moves);
+            state.store() = folded(access::whole(value).store(), access::whole(delta).store());
+            if (events_.empty()) return;
+            state.context.insert_all(std::exchange(events_, {}));
+            value.merge(moves);
+            delta.merge(moves);
         }
     }
 
 private:
-    template <class Map>
-    bool move_in_map(Map& map, Map& delta) {
-        const auto next = map.context().next(me_);
-        if (!next.has_value()) return false;
-        next_ = *next;
-        Map moves;
-        auto& state = causal_access::state(moves);
-        state.store() =
-            moved(causal_access::whole(map).store(), causal_access::whole(delta).store());
-        if (events_.empty()) return false;
-        state.context.insert_all(std::exchange(events_, {}));
-        map.merge(moves);
-        delta.merge(moves);
-        return true;
-    }
 
     template <class Keys>
         requires requires { typename Keys::inner_type; }
-    Keys moved(const Keys& all, const Keys& changed) {
+    Keys folded(const Keys& all, const Keys& changed) {
         Keys result;
         for (const auto& entry : changed.entries()) {
             const auto& key = Keys::key_in(*entry);
             const auto* const rows = all.find(key);
             if (rows == nullptr) continue;
-            auto shares = moved(*rows, Keys::read(*entry));
+            auto shares = folded(*rows, Keys::read(*entry));
             if (!shares.is_empty()) result.append(key, std::move(shares));
         }
         return result;
     }
 
-    template <class Counter>
-    auto moved(const dot_values<count_share<Counter>, causality::replica_id>& all,
-               const auto&  ) {
-        count_shares<Counter, causality::replica_id> result;
-        const auto own = std::ranges::find_if(all.entries(), [this](const auto& e) {
-            return e.at.replica == me_ && !e.value().carried.has_value();
-        });
-        if (own == all.entries().end() || next_.counter > causality::max_counter) return result;
-
-        Counter total;
+    template <class Share>
+    crdt::detail::dot_values<Share, replica_id> folded(
+        const crdt::detail::dot_values<Share, replica_id>& all, const auto& changed) {
+        const auto is_own = [this](const auto& e) { return e.at.replica == me_; };
+        if (std::ranges::none_of(changed.entries(), is_own) ||
+            next_.counter > causality::max_counter)
+            return {};
+        Share sum;
+        std::vector<causality::dot<>> replaced;
         for (const auto& e : all.entries()) {
-            const count_share<Counter>& share = e.value();
-            if (!share.carried.has_value() || !lineage_->appears_in(share.carried.read())) continue;
-            total.merge(share.carried.read());
-            events_.push_back(e.at);
+            if (!is_own(e) && !inherited_->contains(e.at.replica)) continue;
+            for (std::size_t side = 0; side < sum.counts.size(); ++side) {
+                sum.counts[side] += e.value().counts[side];
+                if (sum.counts[side] < e.value().counts[side]) return {};
+            }
+            replaced.push_back(e.at);
         }
-        for (const auto& e : all.entries()) {
-            if (e.value().carried.has_value() || !lineage_->is_sealed(e.at.replica)) continue;
-            add(total, lineage_->third_name(), e.value());
-            events_.push_back(e.at);
-        }
-        add(total, active_, own->value());
-        count_share<Counter> share;
-        share.carry(std::move(total));
-        result.insert(next_, std::move(share));
-        events_.push_back(own->at);
+        if (replaced.size() < 2) return {};
+        crdt::detail::dot_values<Share, replica_id> result;
+        result.insert(next_, std::move(sum));
+        events_.insert(events_.end(), replaced.begin(), replaced.end());
         events_.push_back(next_);
         ++next_.counter;
         return result;
     }
 
-    template <class Counter>
-    static void add(Counter& total, const causality::replica_id& name,
-                    const count_share<Counter>& share) {
-        const auto tables = counter_access::tables(total);
-        for (std::size_t side = 0; side < tables.size(); ++side) {
-            exact_sum sum;
-            sum.add(tables[side]->at(name));
-            sum.add(share.counts[side]);
-            tables[side]->raise(name, sum.saturated());
-        }
-    }
-
-    causality::replica_id me_;
-    const lineage* lineage_;
-    causality::replica_id active_;
+    replica_id me_;
+    const std::set<replica_id>* inherited_;
     causality::dot<> next_;
     std::vector<causality::dot<>> events_;
 };
 
-struct quota_heir {
-    causality::replica_id me;
+template <class Value, class F>
+void for_each_quota(const Value& value, const F& f, bool enters_maps = true) {
+    if constexpr (std::same_as<Value, crdt::bounded_counter<>>) {
+        for (const auto& [id, quota] : value.quotas()) f(id, quota);
+    } else if constexpr (crdt_struct<Value>) {
+        const auto visit = [&](const auto& field) {
+            detail::for_each_quota(field, f, enters_maps);
+        };
+        detail::for_each_field(visit, detail::fields_of(value));
+    } else if constexpr (inheritance<Value>::has_quota) {
+        if (!enters_maps) return;
+        for (const auto& [key, inner] : value) detail::for_each_quota(inner, f);
+    }
+}
 
-    template <class Value>
-    bool inherit(Value& value) const {
-        bool has_changed = false;
-        if constexpr (crdt_struct<Value>) {
-            const auto inherit_field = [&](auto& field) {
-                has_changed = this->inherit(field) || has_changed;
+template <class Value>
+bool collect_quota(Value& value, const Value& news, const std::set<replica_id>& inherited,
+                   const replica_id& me) {
+    bool has_found = false;
+    if constexpr (std::same_as<Value, crdt::bounded_counter<>>) {
+        for (const auto& [id, quota] : value.quotas())
+            if (quota > 0 && inherited.contains(id) && value.transfer(id, me, quota))
+                has_found = true;
+    } else if constexpr (crdt_struct<Value>) {
+        const auto collect = [&](auto& field, const auto& changed) {
+            if (detail::collect_quota(field, changed, inherited, me)) has_found = true;
+        };
+        detail::for_each_field(collect, detail::fields_of(value), detail::fields_of(news));
+    } else if constexpr (inheritance<Value>::has_quota) {
+
+        for (const auto& key : news.keys()) {
+            const auto changed = news.find_or_default(key);
+            auto trial = value.find_or_default(key);
+            if (!detail::collect_quota(trial, changed, inherited, me)) continue;
+            const auto collect = [&](auto& inner) {
+                detail::collect_quota(inner, changed, inherited, me);
             };
-            detail::for_each_field(inherit_field, detail::fields_of(value));
-        } else if constexpr (inheritance<Value>::has_quota) {
-
-            for (const auto& key : value.keys()) {
-                if (auto trial = value.find_or_default(key); !inherit(trial)) continue;
-                const auto updated =
-                    value.update(me, key, [this](auto& inner) { this->inherit(inner); });
-                has_changed = has_changed || updated.has_value();
-            }
+            if (value.update(me, key, collect)) has_found = true;
         }
-        return has_changed;
     }
-
-    bool inherit(bounded_counter<>& counter) const {
-        std::vector<causality::replica_id> earlier;
-        counter.for_each_move(
-            [&](const auto&  , const causality::replica_id& to, std::uint64_t  ) {
-                if (to.id == me.id && to != me) earlier.push_back(to);
-            });
-        bool has_changed = false;
-        for (const causality::replica_id& owner : earlier) {
-            const std::uint64_t quota = counter.quota(owner);
-            if (quota > 0 && counter.transfer(owner, me, quota).has_value()) has_changed = true;
-        }
-        return has_changed;
-    }
-};
+    return has_found;
+}
 
 }
 
@@ -76157,6 +76452,8 @@ struct update_options {
 
     std::size_t replicas = 1;
 
+    std::size_t read_replicas = 0;
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept { return nullptr; }
 };
 
@@ -76165,19 +76462,65 @@ struct update_options {
 // <coterie/replication/detail/replicator/call_objects.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
-template <class F>
+class read_quorum {
+public:
+    explicit read_quorum(std::size_t replicas) noexcept : replicas_(replicas) {}
+
+    [[nodiscard]] bool is_reached(auto& replica) {
+        if (replicas_ == 0) return true;
+        if (round_ == 0) round_ = replica.ask_peers();
+        return replica.replicas_read(round_) >= replicas_;
+    }
+
+    template <class Result, class Work>
+    Result run(const auto& replica, Work work) const {
+        if (replicas_ == 0) return work();
+        std::optional<Result> result;
+        call_error<crdt::crdt_errc> thrown{.code = call_errc::exception};
+        const auto keep_text = [&] {
+            if (!replica.is_intact()) std::rethrow_exception(std::current_exception());
+            thrown.reason = coterie::detail::current_exception_text();
+        };
+        coterie::detail::try_catch([&] { result.emplace(work()); }, keep_text);
+        if (!result.has_value()) return unexpected(std::move(thrown));
+        return *std::move(result);
+    }
+
+private:
+    std::size_t replicas_;
+    std::uint64_t round_ = 0;
+};
+
+template <class F, bool ToPeer = false>
 class update_call : public coterie::detail::call_type<void, crdt::crdt_errc,
                                                       coterie::detail::call_effect::writes> {
 public:
-    update_call(F change, const update_options& options, std::chrono::nanoseconds timeout)
-        : change_(std::move(change)), options_(options), timeout_(timeout) {}
+    using request = expected<std::uint64_t, error>;
 
-    expected<std::uint64_t, error> begin(auto& replica, steady_time now, auto& out) {
-        const auto number = replica.update(change_, options_, now, out);
-        if (!number.has_value()) return not_applied(call_errc::failed, number.error());
-        replica.catch_up_by(saturating_add(now, timeout_ / 2));
-        return *number;
+    update_call(F change, const update_options& options, std::string peer = {})
+        : change_(std::move(change)),
+          options_(options),
+          quorum_(options.read_replicas),
+          peer_(std::move(peer)) {}
+
+    request begin(auto& replica, steady_time now, auto& out) {
+        if (!quorum_.is_reached(replica)) return unexpected(error{.code = call_errc::timed_out});
+        const auto update = [&](auto&& change) -> request {
+            const auto number = replica.update(change, options_, now, out);
+            if (!number.has_value()) return not_applied(call_errc::failed, number.error());
+            return *number;
+        };
+        if constexpr (ToPeer) {
+            const auto to = replica.id_of(peer_);
+            if (!to.has_value())
+                return unexpected(error{.reason = peer_ + " is no peer that has told its id"});
+            return update(
+                [this, id = *to](auto& state, const auto& me) { return change_(state, me, id); });
+        } else {
+            return quorum_.run<request>(replica, [&] { return update(change_); });
+        }
     }
+    static bool can_retry(const error& why) noexcept { return why.code == call_errc::timed_out; }
     static std::optional<result> take(const auto&  , const auto&  ) {
         return result();
     }
@@ -76191,30 +76534,53 @@ public:
 private:
     F change_;
     update_options options_;
-    std::chrono::nanoseconds timeout_;
+    read_quorum quorum_;
+    std::string peer_;
 };
 
-template <class State, class Query,
-          class Value = std::decay_t<std::invoke_result_t<Query&, const State&>>>
+template <class Value, class Query>
 class read_call
     : public coterie::detail::call_type<Value, crdt::crdt_errc, coterie::detail::call_effect::none,
                                         coterie::detail::call_series::polled> {
 public:
     using result = call_result<Value, crdt::crdt_errc>;
 
-    explicit read_call(Query query) : query_(std::move(query)) {}
+    read_call(Query query, std::size_t replicas) : query_(std::move(query)), quorum_(replicas) {}
 
-    std::optional<result> poll(const auto& replica, steady_time  , const auto&  ) {
-        if constexpr (std::is_void_v<Value>) {
-            query_(replica.state());
-            return result();
-        } else {
-            return result(std::in_place, query_(replica.state()));
-        }
+    std::optional<result> poll(auto& replica, steady_time  , const auto&  ) {
+        if (!quorum_.is_reached(replica)) return std::nullopt;
+        return quorum_.run<result>(replica, [&] {
+            if constexpr (std::is_void_v<Value>) {
+                query_(replica);
+                return result();
+            } else {
+                return result(std::in_place, query_(replica));
+            }
+        });
     }
 
 private:
     Query query_;
+    read_quorum quorum_;
+};
+
+class reclaim_call
+    : public coterie::detail::call_type<void, crdt::crdt_errc, coterie::detail::call_effect::writes,
+                                        coterie::detail::call_series::polled> {
+public:
+    static constexpr bool ends_at_stop = true;
+
+    explicit reclaim_call(std::string name) : name_(std::move(name)) {}
+
+    std::optional<result> poll(auto& replica, steady_time now, auto& out) {
+        if (round_ == 0) round_ = replica.ask_peers();
+        if (!replica.reclaim_quota(name_, round_, now, out)) return std::nullopt;
+        return result();
+    }
+
+private:
+    std::string name_;
+    std::uint64_t round_ = 0;
 };
 
 }
@@ -76230,6 +76596,15 @@ struct replicator_event {
     std::uint64_t acknowledged = 0;
 };
 
+struct quota_holder {
+    std::string node;
+    std::uint64_t quota = 0;
+
+    bool is_usable = false;
+
+    friend bool operator==(const quota_holder&, const quota_holder&) = default;
+};
+
 struct replicator_status {
     bool is_durable = false;
 
@@ -76240,6 +76615,8 @@ struct replicator_status {
     std::uint64_t snapshots = 0;
     crdt::anti_entropy_status exchange;
 
+    std::uint64_t claims = 0;
+
     void append_to(std::string& out) const {
         append_field(out, "is_durable", is_durable);
         append_field(out, "is_caught_up", is_caught_up);
@@ -76248,6 +76625,7 @@ struct replicator_status {
         append_field(out, "relayed", relayed);
         append_field(out, "snapshots", snapshots);
         exchange.append_to(out);
+        if (claims != 0) append_field(out, "claims", claims);
     }
 
     friend bool operator==(const replicator_status&, const replicator_status&) = default;
@@ -76270,13 +76648,46 @@ public:
     template <class Change, class Token>
     auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return this->make_call(detail::update_call<Change>(std::move(change), options, timeout),
-                               timeout, std::forward<Token>(token));
+        return this->make_call(detail::update_call<Change>(std::move(change), options), timeout,
+                               std::forward<Token>(token));
     }
 
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::read_call<State, Query>(std::move(query)), timeout,
+        return read(std::move(query), 0, timeout, std::forward<Token>(token));
+    }
+
+    template <class Query, class Token>
+    auto read(Query query, std::size_t replicas, saturated_nanoseconds timeout,
+              Token&& token) const {
+        using value = std::decay_t<std::invoke_result_t<Query&, const State&>>;
+        auto ask = [query = std::move(query)](const auto& replica) mutable -> value {
+            return query(replica.state());
+        };
+        return this->make_call(detail::read_call<value, decltype(ask)>(std::move(ask), replicas),
+                               timeout, std::forward<Token>(token));
+    }
+
+    template <class Change, class Token>
+    auto transfer_quota(std::string peer, Change change, saturated_nanoseconds timeout,
+                        Token&& token) const {
+        return this->make_call(
+            detail::update_call<Change, true>(std::move(change), {}, std::move(peer)), timeout,
+            std::forward<Token>(token));
+    }
+
+    template <class Select, class Token>
+    auto quota_holders(Select select, saturated_nanoseconds timeout, Token&& token) const {
+        auto ask = [select = std::move(select)](const auto& replica) mutable {
+            return replica.quota_holders(select(replica.state()));
+        };
+        using call = detail::read_call<std::vector<quota_holder>, decltype(ask)>;
+        return this->make_call(call(std::move(ask), 0), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::reclaim_call(std::move(node)), timeout,
                                std::forward<Token>(token));
     }
 
@@ -76334,13 +76745,13 @@ class replicator {
 
 public:
     using address = std::string;
-    using message = crdt::detail::mesh_message<State>;
+    using message = detail::mesh_message<State>;
     using event = replicator_event<State>;
     using error = crdt::anti_entropy_errc;
 
-    using record = crdt::detail::log_entry;
+    using record = detail::log_entry;
 
-    using snapshot = crdt::detail::log_entry;
+    using snapshot = detail::log_entry;
 
     using output = protocol_output<address, message, event, record>;
 
@@ -76356,9 +76767,7 @@ public:
         : options_(coterie::detail::checked(options)),
           mesh_(options.peers, options.exchange, options.relay_delay) {}
 
-    [[nodiscard]] const State& state() const noexcept {
-        return draft_.has_value() ? draft_->value : mesh_.state().value;
-    }
+    [[nodiscard]] const State& state() const noexcept { return mesh_.state().value; }
 
     [[nodiscard]] const causality::replica_id& own_id() const noexcept { return me_; }
 
@@ -76372,26 +76781,45 @@ public:
 
     void stop_waiting(std::uint64_t number, output& out);
 
-    void catch_up_by(steady_time latest) noexcept {
-        drafts_until_ = std::min(drafts_until_, latest);
-    }
+    void catch_up_by(steady_time  ) noexcept {}
+
+    std::uint64_t ask_peers() noexcept { return mesh_.begin_round(); }
+
+    [[nodiscard]] std::size_t replicas_read(std::uint64_t round) const;
+
+    [[nodiscard]] std::optional<causality::replica_id> id_of(const std::string& name) const;
+
+    [[nodiscard]] std::vector<quota_holder> quota_holders(
+        const crdt::bounded_counter<>& counter) const;
+
+    [[nodiscard]] std::vector<std::string> awaited_nodes() const;
+
+    bool reclaim_quota(const std::string& name, std::uint64_t round, steady_time now, output& out);
 
     void add_peer(const std::string& name);
 
     void remove_peer(const std::string& name) {
         mesh_.remove_peer(name);
+        mesh_.stop_awaiting(name);
+        header_.witnesses.erase(name);
         are_peers_changed_ = true;
     }
 
     void lose_peer(const std::string& name) {
         mesh_.lose_peer(name);
+        forget_gone_nodes();
         are_peers_changed_ = true;
     }
 
     void retire_peer(const std::string& name) {
         mesh_.retire_peer(name);
+
+        if (ledger().starts_of(name).empty()) header_.witnesses.erase(name);
+        forget_gone_nodes();
         are_peers_changed_ = true;
     }
+
+    void set_seeds(const std::vector<std::string>& names) { mesh_.set_seeds(names); }
 
     void run_on(const host_traits& host);
 
@@ -76420,58 +76848,100 @@ public:
     [[nodiscard]] bool is_intact() const noexcept { return is_intact_; }
 
 private:
-    using shared = crdt::detail::shared_state<State>;
-    using inheritance = crdt::detail::inheritance<State>;
-    static constexpr bool needs_witnesses = inheritance::has_shares || inheritance::has_quota;
+    using shared = detail::shared_state<State>;
+    using inheritance = detail::inheritance<State>;
+    using link = detail::peer_link<State>;
 
-    static constexpr std::chrono::minutes witness_timeout{1};
-
-    static constexpr std::size_t most_witnesses = 4096;
+    static constexpr std::chrono::minutes time_alone{1};
 
     static constexpr std::size_t largest_batch = 256;
 
-    [[nodiscard]] shared& current() noexcept {
-        return draft_.has_value() ? *draft_ : mesh_.state();
+    struct estate {
+        std::set<causality::replica_id> shares;
+        std::set<causality::replica_id> parked;
+        std::uint64_t parked_after = 0;
+        std::uint64_t parked_round = 0;
+        std::set<causality::replica_id> quota;
+        std::set<causality::replica_id> claims;
+        std::uint64_t claim_position = 0;
+        std::uint64_t claim_round = 0;
+        std::uint64_t peer_changes = 0;
+    };
+    struct stop_state {
+        std::uint64_t position = 0;
+        std::uint64_t handoff_position = 0;
+        steady_time waits_until = steady_time::min();
+        bool is_leaving = false;
+        bool strands_quota = false;
+    };
+
+    [[nodiscard]] const detail::ledger& ledger() const noexcept { return mesh_.state().handoffs; }
+    [[nodiscard]] bool has_estate() const noexcept {
+        return options_.takes_over && (inheritance::has_shares || inheritance::has_quota);
     }
+    [[nodiscard]] bool is_ready() const noexcept {
+        return ready_at_.has_value() && *ready_at_ <= durable_;
+    }
+    [[nodiscard]] bool has_handed_off() const noexcept { return me_ != header_.start; }
     [[nodiscard]] persist_token last_token() const noexcept {
         return log_.has_value() ? log_->last() : 0;
     }
 
     [[nodiscard]] bool may_send() const noexcept { return durable_ >= token_of_tick_; }
 
-    [[nodiscard]] bool may_take_over() const noexcept {
-        return options_.takes_over && (log_.has_value() || are_peers_fixed_);
-    }
-
     template <class Change>
     expected<shared, crdt::crdt_errc> apply(Change& change);
     void add_to_batch(shared delta);
     void commit(steady_time now, output& out);
-    void take_changes(output& out);
-    void store(const shared& delta, output& out);
+    void take_changes(std::size_t size, steady_time now, output& out);
+    void store(const shared& delta, output& out, std::size_t size = 0) {
+        if (log_.has_value()) log_->append(delta, size, mesh_.state(), header_, out);
+    }
     void tell(event e, output& out) const {
         out.events.push_back({.event = std::move(e), .after = last_token()});
     }
-    void announce(State delta, output& out) const;
+    std::shared_ptr<const State> announce(State delta, output& out) const;
     void pass_messages(output& out);
+    [[nodiscard]] bool has_cluster_data() const;
+    [[nodiscard]] bool is_claim_about_to_end() const noexcept;
+    [[nodiscard]] std::string find_unsaved(bool keeps_value, bool is_leaving) const;
 
-    void begin_lineage();
-    void catch_up(steady_time now, output& out);
-    [[nodiscard]] bool has_state_of_witnesses() const;
-    void take_over();
-    void seal_own_id();
-    void move_to_lineage(shared& delta);
-    void raise_version(const causality::replica_id& name, shared& delta);
+    std::uint64_t write_ledger(detail::ledger entries, steady_time now, output& out);
+    void renew_id() noexcept;
+    void advance_handoffs(steady_time now, output& out);
+    void review_ledger(steady_time now, output& out);
+    void collect_quota(const State& news, steady_time now, output& out);
+    void grant_quota(const causality::replica_id& id, const link& heir,
+                     detail::ledger& entries) const;
+    void return_to_nodes(steady_time now, output& out);
+    [[nodiscard]] const link* choose_heir(std::uint64_t position) const;
+    [[nodiscard]] bool holds_quota() const;
+    std::string hand_off(const stop_progress& stop, steady_time now, output& out);
+
+    void register_start(const causality::replica_id& previous, steady_time now, output& out);
+    [[nodiscard]] std::set<causality::replica_id> unregistered_starts(
+        const std::string& name) const;
+    void claim_earlier_starts(steady_time now, output& out);
+    void note_ledger_change(const detail::ledger& entries);
+    void forget_gone_nodes();
+    void add_witnesses(const detail::ledger& entries);
+    void add_witness(const std::string& name) {
+        if (inheritance::has_quota && name != name_) header_.witnesses.insert(name);
+    }
+    [[nodiscard]] std::vector<std::string> absent_witnesses() const;
+    void review_claims(steady_time now);
+    void advance_claims(steady_time now, output& out);
 
     replicator_options options_;
     std::string name_;
     causality::replica_id me_;
-    crdt::detail::delta_mesh<State> mesh_;
-    typename crdt::detail::delta_mesh<State>::output from_mesh_;
+    detail::delta_mesh<State> mesh_;
+    typename detail::delta_mesh<State>::output from_mesh_;
     bool are_peers_changed_ = true;
-    bool are_peers_fixed_ = true;
+    bool follows_members_ = false;
 
-    std::optional<crdt::detail::delta_log<State>> log_;
+    std::optional<detail::delta_log<State>> log_;
+    detail::log_header header_;
     persist_token durable_ = 0;
     persist_token token_of_tick_ = 0;
 
@@ -76481,20 +76951,17 @@ private:
     std::uint64_t last_update_ = 0;
     std::uint64_t last_position_ = 0;
     std::uint64_t sent_position_ = 0;
-    std::uint64_t final_position_ = 0;
     int changes_on_stack_ = 0;
     bool is_intact_ = true;
 
-    crdt::detail::stored_lineage recovered_;
-    crdt::detail::lineage lineage_;
+    estate estate_;
+    stop_state stop_;
+    bool is_ledger_changed_ = false;
+    steady_time alone_until_;
+    bool has_data_ = false;
+    bool has_heard_peers_ = false;
 
-    std::optional<shared> draft_;
-    steady_time drafts_until_;
-    steady_time forget_witnesses_at_;
-    bool is_caught_up_ = false;
-    bool has_waited_for_peers_ = false;
-    bool has_own_shares_ = false;
-    bool has_ticked_ = false;
+    std::optional<persist_token> ready_at_;
 };
 
 }
@@ -76941,6 +77408,8 @@ public:
     void report(std::uint64_t number, std::uint64_t complete, std::uint64_t ranges, bool is_ready,
                 steady_time now);
 
+    void set_contacts(std::set<std::string> names);
+
     void accept_loss(const std::string& node, output& out);
 
     void run_on(const host_traits& host) noexcept { boot_ = host.boot; }
@@ -76963,6 +77432,7 @@ public:
 private:
     using kind = detail::ring_message_kind;
 
+    [[nodiscard]] bool may_adopt(const std::string& from, const ring_view& later);
     void adopt(ring_view chosen, steady_time now, output& out);
     void list_progress();
     void expire_progress(steady_time now);
@@ -76987,7 +77457,7 @@ private:
     void on_request(const std::string& from, const message& m, steady_time now, output& out);
     void on_response(const std::string& from, const message& m, steady_time now, output& out);
     void ask_for_votes(output& out);
-    void on_recovered_vote(const std::string& from, const detail::ring_vote& vote, output& out);
+    void on_recovered_vote(const std::string& from, const message& m, output& out);
     void end_recovery_if_possible(output& out);
 
     static constexpr std::size_t max_met = 8;
@@ -77009,6 +77479,10 @@ private:
     bool is_confirmed_;
     bool has_heard_ = false;
     std::set<std::string> recovered_from_;
+    std::set<std::string> witnesses_;
+    std::set<std::string> heard_;
+    std::map<std::string, std::uint64_t> later_views_;
+    std::set<std::string> silent_contacts_;
 
     detail::optional_view proposal_;
     std::vector<node_progress> missing_;
@@ -77060,6 +77534,13 @@ expected<const membership::member_list*, host_error> watch_members(host& node,
     auto& swim = *node.find<membership::swim>(name);
     swim.subscribe(on_gossip);
     return &swim.protocol().members();
+}
+
+template <class Host>
+const std::vector<std::string>& contacts_of(const Host& node) {
+    if (node.template runs<membership::swim>("members"))
+        return node.template find<membership::swim>("members")->protocol().contacts();
+    return node.template find<membership::split_brain_resolver>("members")->protocol().contacts();
 }
 
 }
@@ -78397,7 +78878,7 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
             case reconcile_news::missing_here:
                 for (const auto& x : e.items)
                     if ((c->tokens.empty() || c->tokens.back() != x.token) &&
-                        !blocked_.skip(x.token, may_lack_writes(x.token), now))
+                        !blocked_.skip(x.token, ranges_.may_lack_writes(x.token), now))
                         c->tokens.push_back(x.token);
                 break;
             case reconcile_news::missing_there: break;
@@ -78530,7 +79011,7 @@ void basic_replica<Key, Value, Mistakes>::on_fetch_refused(comparison& c, refusa
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::block(comparison& c, std::uint64_t token,
                                                 steady_time now) {
-    if (!blocked_.block(token, may_lack_writes(token), options_.compare_retry, now))
+    if (!blocked_.block(token, ranges_.may_lack_writes(token), options_.compare_retry, now))
         c.is_void = c.needs_pause = true;
 }
 
@@ -79859,8 +80340,9 @@ inline auto ring_manager::on_paxos(const std::string& from, const message& m, st
     highest_round_ = std::max(highest_round_, m.vote.promised.round);
     if (m.kind == kind::prepare || m.kind == kind::accept) on_request(from, m, now, out);
     if (m.kind == kind::promise || m.kind == kind::accepted) on_response(from, m, now, out);
-    if (m.kind == kind::ask_vote) send(from, kind::tell_vote, vote_, out);
-    if (m.kind == kind::tell_vote) on_recovered_vote(from, m.vote, out);
+    if (m.kind == kind::ask_vote)
+        send(from, silent_contacts_.empty() ? kind::tell_vote : kind::status, vote_, out);
+    if (m.kind == kind::tell_vote) on_recovered_vote(from, m, out);
     return {};
 }
 
@@ -79993,29 +80475,41 @@ inline void ring_manager::on_request(const std::string& from, const message& m, 
     plan_round(saturating_add(now, coterie::detail::saturating_product(options_.interval, 2)));
 }
 
+inline void ring_manager::set_contacts(std::set<std::string> names) {
+    std::erase_if(names, [this](const auto& n) { return view_.has_node(n) || heard_.contains(n); });
+    if (last_token_ == 0) silent_contacts_ = std::move(names);
+}
+
 inline void ring_manager::ask_for_votes(output& out) {
     for (const placement::node& n : view_.now().nodes())
-        if (n.name != name_ && !recovered_from_.contains(n.name))
+        if (n.name != name_ && !(last_token_ == 0 ? witnesses_ : recovered_from_).contains(n.name))
             send(n.name, kind::ask_vote, {}, out);
+    for (const std::string& contact : silent_contacts_) send(contact, kind::ask_vote, {}, out);
     end_recovery_if_possible(out);
 }
 
-inline void ring_manager::on_recovered_vote(const std::string& from, const detail::ring_vote& vote,
+inline void ring_manager::on_recovered_vote(const std::string& from, const message& m,
                                             output& out) {
     if (!is_recovering_ || from == name_ || !rank_of(from).has_value()) return;
-    vote_.merge(vote);
+    vote_.merge(m.vote);
+    if (last_token_ == 0 && m.ranges == 0) witnesses_.insert(from);
     recovered_from_.insert(from);
     end_recovery_if_possible(out);
 }
 
 inline void ring_manager::accept_loss(const std::string& node, output& out) {
+    if (last_token_ == 0) heard_.insert(node);
+    silent_contacts_.erase(node);
     on_recovered_vote(node, {}, out);
 }
 
 inline void ring_manager::end_recovery_if_possible(output& out) {
     const std::size_t acceptors = view_.now().nodes().size();
     const std::size_t others = acceptors - (rank_of(name_).has_value() ? 1 : 0);
-    if (recovered_from_.size() < std::min(others, acceptors - majority() + 1)) return;
+    const std::size_t enough = acceptors - majority() + 1;
+    if (recovered_from_.size() < std::min(others, enough)) return;
+    const bool has_heard_all = recovered_from_.size() == others && silent_contacts_.empty();
+    if (last_token_ == 0 && witnesses_.size() < enough && !has_heard_all) return;
 
     if (!is_confirmed_ && !has_heard_ && others == 0) return;
     is_recovering_ = false;
@@ -80025,6 +80519,7 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
 inline std::string ring_manager::why_not_ready(steady_time  , steady_time  ,
                                                output&  ) const {
     if (!is_recovering_) return is_confirmed_ ? "" : "the view is not durable yet";
+    if (!silent_contacts_.empty()) return "waits for the view of " + *silent_contacts_.begin();
     for (const placement::node& n : view_.now().nodes())
         if (n.name != name_ && !recovered_from_.contains(n.name))
             return "waits for the view and the vote of " + n.name;
@@ -80071,6 +80566,7 @@ inline void ring_manager::start(steady_time now, output& out) {
 }
 
 inline void ring_manager::store(output& out) {
+    silent_contacts_.clear();
     record state{
         .cluster = cluster_, .view = view_, .is_recovering = is_recovering_, .vote = vote_};
     if (++last_token_ % records_per_snapshot == 0) out.snapshot = {last_token_, state};
@@ -80084,6 +80580,19 @@ inline void ring_manager::persisted(persist_token token, steady_time  , output& 
     durable_view_ = view_;
     list_progress();
     out.events.push_back(durable_view_);
+}
+
+inline bool ring_manager::may_adopt(const std::string& from, const ring_view& later) {
+    const auto& ring = later.now().nodes();
+    if (last_token_ > 0 || std::ranges::count(ring, name_, &placement::node::name) == 0)
+        return true;
+    later_views_[from] = later.number();
+    const auto agrees = [&](const std::string& node) {
+        return later_views_[node] == later.number();
+    };
+    const auto agreeing = std::ranges::count_if(ring, agrees, &placement::node::name);
+    return 2 * static_cast<std::size_t>(agreeing) >= ring.size() ||
+           std::ranges::all_of(silent_contacts_, agrees);
 }
 
 inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) {
@@ -80110,9 +80619,12 @@ inline auto ring_manager::receive(const address& from, const message& m, steady_
         return unexpected(error::other_cluster);
     }
     if (from != name_ && m.number == view_.number()) has_heard_ = true;
+    if (last_token_ == 0 && m.number == view_.number()) heard_.insert(from);
+    if (heard_.contains(from)) silent_contacts_.erase(from);
     if (m.kind == kind::view) {
         if (!m.vote.value.has_value()) return unexpected(error::invalid_view);
-        if (m.vote.value->number() > view_.number()) adopt(*m.vote.value, now, out);
+        if (m.vote.value->number() > view_.number() && may_adopt(from, *m.vote.value))
+            adopt(*m.vote.value, now, out);
     } else if (m.number < view_.number()) {
         send(from, kind::view, {.value = view_}, out);
     } else if (m.number > view_.number()) {
@@ -80144,6 +80656,7 @@ inline void ring_manager::send(const std::string& to, kind what, detail::ring_vo
         m.ranges = own->ranges;
         m.is_ready = own->stage == change_stage::ready;
     }
+    if (what == kind::tell_vote && is_recovering_) m.ranges = 1;
 
     const bool is_vote = what == kind::promise || what == kind::accepted || what == kind::tell_vote;
     out.messages.push_back({.to = to, .message = std::move(m), .after = is_vote ? last_token_ : 0});
@@ -80297,19 +80810,19 @@ public:
     }
 
     [[nodiscard]] std::string protocol_name(std::string_view prefix) const {
-        std::array<char, id_digits> digits{};
-        const std::uint64_t id = ring_->protocol().cluster();
-        const char* const end = std::to_chars(digits.data(), digits.data() + id_digits, id, 16).ptr;
-        const std::string_view hex(digits.data(), end);
-        return (std::string(prefix) + ' ').append(id_digits - hex.size(), '0').append(hex);
+        std::string name = std::string(prefix) + ' ';
+        for (std::size_t digit = id_digits; digit-- > 0;)
+            name += "0123456789abcdef"[(ring_->protocol().cluster() >> (4 * digit)) & 15];
+        return name;
     }
 
 private:
     static constexpr std::size_t id_digits = 16;
     static constexpr std::chrono::milliseconds report_interval{200};
+    static constexpr auto patient_polls = std::chrono::seconds(10) / report_interval;
 
     explicit clustered_map(host& node) : node_(&node) {}
-    expected<void, host_error> follow_members(membership::swim_options options);
+    void watch_contacts(std::map<std::string, int> polls_alive = {}) const;
     void on_view() const;
     void report_progress(std::uint64_t number) const;
 
@@ -80340,26 +80853,37 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
     if (!map.has_value()) return unexpected(map.error());
     cluster.map_ = *map;
-    if (auto added = cluster.follow_members(options.members); !added.has_value())
-        return unexpected(std::move(added).error());
+
+    membership::swim_options gossip = options.members;
+    for (const placement::node& n : cluster.view().now().nodes()) gossip.contacts.push_back(n.name);
+    const auto on_verdict = [cluster](const std::string& peer, membership::member_state state) {
+        cluster.map_->call(
+            [&](map_type& m, steady_time now, auto&) { m.set_reachable(peer, is_up(state), now); });
+    };
+    const auto members = detail::watch_members(node, std::move(gossip), on_verdict);
+    if (!members.has_value()) return unexpected(members.error());
+    cluster.members_ = *members;
     cluster.ring_->subscribe([cluster](const ring_view&) { cluster.on_view(); });
+    cluster.watch_contacts();
 
     node.after(std::chrono::nanoseconds(0), [cluster] { cluster.on_view(); });
     return cluster;
 }
 
 template <class Key, replicated_value Value>
-expected<void, host_error> clustered_map<Key, Value>::follow_members(
-    membership::swim_options options) {
-    for (const placement::node& n : view().now().nodes()) options.contacts.push_back(n.name);
-    const auto on_verdict = [map = map_](const std::string& name, membership::member_state state) {
-        map->call(
-            [&](map_type& m, steady_time now, auto&) { m.set_reachable(name, is_up(state), now); });
-    };
-    const auto members = detail::watch_members(*node_, std::move(options), on_verdict);
-    if (!members.has_value()) return unexpected(members.error());
-    members_ = *members;
-    return {};
+void clustered_map<Key, Value>::watch_contacts(std::map<std::string, int> polls_alive) const {
+    if (ring_->protocol().is_confirmed()) return;
+    const auto& listed = detail::contacts_of(*node_);
+    std::set<std::string> awaited(listed.begin(), listed.end());
+    for (const std::string& name : node_->nodes_at_seeds()) awaited.insert(name);
+    for (const membership::member member : members()) {
+        const std::string name(member.name());
+        int& polls = polls_alive[name];
+        polls = member.state() == membership::member_state::alive ? polls + 1 : 0;
+        if (polls > patient_polls) awaited.erase(name);
+    }
+    ring_->call([&](ring_manager& r, steady_time, auto&) { r.set_contacts(awaited); });
+    node_->after(report_interval, [=, *this] { watch_contacts(polls_alive); });
 }
 
 template <class Key, replicated_value Value>
@@ -80386,90 +80910,862 @@ void clustered_map<Key, Value>::report_progress(std::uint64_t number) const {
 
 }
 
-// <coterie/replication/impl/replicator/catch_up.hpp>
+// <coterie/replication/impl/replicator/claims.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
-void replicator<State>::begin_lineage() {
+void replicator<State>::register_start(const causality::replica_id& previous, steady_time now,
+                                       output& out) {
+    header_.start = me_;
+    mesh_.set_incarnation(me_.incarnation);
+    if (!inheritance::has_quota && !ledger().is_gone(name_)) return;
+    detail::ledger entries;
+    entries.starts[me_].node = name_;
 
-    if (!log_.has_value()) recovered_.name = {.id = me_.id};
-    lineage_.begin(std::exchange(recovered_, {}), me_);
-    const bool is_unused = !lineage_.appears_in(mesh_.state().versions);
-    if (log_.has_value() && is_unused) lineage_.renew();
-    if constexpr (needs_witnesses) {
-        for (const std::string& name : peers()) lineage_.add_witness(name);
-    }
+    if (inheritance::has_quota && options_.takes_over && previous != me_ &&
+        ledger().at(previous).node == name_)
+        entries.starts[previous].quota = detail::succession::claimed_by(me_);
+    write_ledger(std::move(entries), now, out);
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::catch_up(steady_time now, output& out) {
-    if (!is_caught_up_ && now >= forget_witnesses_at_) {
-        forget_witnesses_at_ = saturating_add(now, witness_timeout);
-        has_waited_for_peers_ = true;
-        if constexpr (needs_witnesses) lineage_.forget_witnesses_but(peers());
-    }
-    if (!is_caught_up_ && has_state_of_witnesses()) {
-        is_caught_up_ = true;
+std::set<causality::replica_id> replicator<State>::unregistered_starts(
+    const std::string& name) const {
+    const std::uint64_t node = detail::id_of_node(name);
+    std::set<causality::replica_id> ids;
+    detail::for_each_quota(state(), [&](const causality::replica_id& id, std::uint64_t  ) {
+        if (id.id == node && !ledger().starts.contains(id)) ids.insert(id);
+    });
+    return ids;
+}
 
-        if (!log_.has_value() && !mesh_.is_full_mesh()) options_.takes_over = false;
-        if (may_take_over()) take_over();
+template <crdt::delta_lattice State>
+void replicator<State>::claim_earlier_starts(steady_time now, output& out) {
+    if (!inheritance::has_quota || !options_.takes_over) return;
+    detail::ledger entries;
+    for (const causality::replica_id& id : unregistered_starts(name_))
+        entries.starts[id].quota = detail::succession::claimed_by(me_);
+    for (const causality::replica_id& id : ledger().starts_of(name_))
+        if (ledger().at(id).shares.has_heir() && ledger().at(id).quota.rank == 0)
+            entries.starts[id].quota = detail::succession::claimed_by(me_);
+    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::add_witnesses(const detail::ledger& entries) {
+    for (const auto& [id, start] : entries.starts)
+        if (!start.node.empty() && !start.is_gone) add_witness(start.node);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::note_ledger_change(const detail::ledger& entries) {
+    if (entries.starts.empty()) return;
+    is_ledger_changed_ = true;
+
+    if (follows_members_) add_witnesses(entries);
+    forget_gone_nodes();
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::forget_gone_nodes() {
+    const auto is_gone = [this](const std::string& name) { return ledger().is_gone(name); };
+    std::erase_if(header_.witnesses, is_gone);
+    for (const auto& [name, version] : std::map(mesh_.absent()))
+        if (is_gone(name)) mesh_.remove_peer(name);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::review_claims(steady_time now) {
+    std::set<causality::replica_id> claims =
+        ledger().ancestors(me_, &detail::start_record::quota,  true);
+    std::erase_if(claims, [this](const auto& id) { return ledger().at(id).quota.is_granted(); });
+    if (!std::ranges::includes(estate_.claims, claims)) {
+        estate_.claim_position = mesh_.flush(now);
+        estate_.claim_round = 0;
+
+        const auto is_foreign = [this](const auto& id) { return id.id != me_.id; };
+        if (!follows_members_ && std::ranges::any_of(claims, is_foreign)) add_witnesses(ledger());
     }
-    if (draft_.has_value() && (is_caught_up_ || now >= drafts_until_)) {
-        mesh_.state() = *std::move(draft_);
-        draft_.reset();
+    estate_.claims = std::move(claims);
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::string> replicator<State>::absent_witnesses() const {
+    std::set<std::string> names = header_.witnesses;
+    for (const auto& [name, version] : mesh_.absent()) names.insert(name);
+    std::erase_if(names, [this](const auto& name) { return mesh_.find_peer(name) != nullptr; });
+    return {names.begin(), names.end()};
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::string> replicator<State>::awaited_nodes() const {
+    if (estate_.claims.empty()) return {};
+    std::vector<std::string> names = absent_witnesses();
+    for (std::string& name : mesh_.peers_before(estate_.claim_round, estate_.claim_position))
+        names.push_back(std::move(name));
+    return names;
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::advance_claims(steady_time now, output& out) {
+    if (estate_.claims.empty() || !has_data_) return;
+
+    if (std::exchange(estate_.peer_changes, mesh_.peer_changes()) != mesh_.peer_changes())
+        estate_.claim_round = 0;
+    if (estate_.claim_round == 0 && awaited_nodes().empty())
+        estate_.claim_round = mesh_.begin_round();
+    if (!awaited_nodes().empty()) return;
+
+    detail::ledger entries;
+    for (const causality::replica_id& id : estate_.claims) {
+        const detail::succession claim = ledger().at(id).quota;
+        entries.starts[id].quota = claim.granted_to(claim.heir);
     }
+    write_ledger(std::move(entries), now, out);
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
+                                      output& out) {
+    if (mesh_.find_peer(name) == nullptr) remove_peer(name);
+
+    const auto has_rounds = [](const link& peer) { return peer.has_left || peer.has_id(); };
+    if (!std::ranges::all_of(mesh_.links(), has_rounds)) return false;
+
+    if (has_handed_off() || !has_data_ || !mesh_.peers_before(round).empty()) return false;
+    const std::optional<causality::replica_id> running = id_of(name);
+
+    std::set<causality::replica_id> ended = unregistered_starts(name);
+    for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
+
+    if (ended.empty() && !running.has_value()) ended.insert({detail::id_of_node(name), 0});
+    detail::ledger entries;
+    for (const causality::replica_id& id : ended) {
+        if (id == running) continue;
+        const detail::start_record start = ledger().at(id);
+
+        if (ledger().holder_of(id) == id) entries.starts[id].quota = start.quota.reclaimed_by(me_);
+        if (!start.is_gone) entries.starts[id].is_gone = true;
+    }
+    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    advance_handoffs(now, out);
+    return estate_.claims.empty();
+}
+
+template <crdt::delta_lattice State>
+std::optional<causality::replica_id> replicator<State>::id_of(const std::string& name) const {
+    if (name == name_) return me_;
+    const link* const peer = mesh_.find_peer(name);
+    if (peer == nullptr || !peer->has_id()) return std::nullopt;
+    return peer->id();
+}
+
+template <crdt::delta_lattice State>
+std::vector<quota_holder> replicator<State>::quota_holders(
+    const crdt::bounded_counter<>& counter) const {
+    std::map<std::uint64_t, std::string> names{{me_.id, name_}};
+    for (const std::string& name : absent_witnesses()) names[detail::id_of_node(name)] = name;
+    for (const link& peer : mesh_.links()) names[detail::id_of_node(peer.at)] = peer.at;
+    for (const auto& [id, start] : ledger().starts)
+        if (!start.node.empty()) names[id.id] = start.node;
+
+    std::map<std::pair<std::string, bool>, std::uint64_t> sums;
+    for (const auto& [id, quota] : counter.quotas()) {
+        if (quota == 0) continue;
+        const std::string& name = names[ledger().holder_of(id).id];
+        sums[{name, id_of(name) == id}] += quota;
+    }
+    std::vector<quota_holder> holders;
+    holders.reserve(sums.size());
+    for (const auto& [holder, quota] : sums)
+        holders.push_back({holder.first, quota, holder.second});
+    return holders;
+}
+
+}
+
+// <coterie/replication/impl/replicator/handoff.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
+
+template <crdt::delta_lattice State>
+std::uint64_t replicator<State>::write_ledger(detail::ledger entries, steady_time now,
+                                              output& out) {
     commit(now, out);
+    shared delta{.handoffs = std::move(entries)};
+    mesh_.state().handoffs.merge(delta.handoffs);
+    note_ledger_change(delta.handoffs);
+    store(delta, out);
+    mesh_.relay_all(now);
+    return mesh_.publish(std::move(delta), now);
 }
 
 template <crdt::delta_lattice State>
-bool replicator<State>::has_state_of_witnesses() const {
-    const std::vector<std::string> present = peers();
-
-    if (present.empty() && !are_peers_fixed_ && !has_waited_for_peers_) return false;
-    const auto has_state = [this](const std::string& name) { return mesh_.has_state_of(name); };
-    return std::ranges::all_of(present, has_state) &&
-           std::ranges::all_of(lineage_.stored().witnesses, has_state);
-}
-
-template <crdt::delta_lattice State>
-void replicator<State>::take_over() {
-    if (has_own_shares_) seal_own_id();
-    if (inheritance::has_shares && !lineage_.is_owned()) {
-        lineage_.own();
-
-        shared claim;
-        raise_version(lineage_.second_name(), claim);
-        add_to_batch(std::move(claim));
-    }
-    if constexpr (inheritance::has_quota) {
-        const auto inherit = [](State& value, const causality::replica_id& me) {
-            crdt::detail::quota_heir{me}.inherit(value);
-        };
-        auto delta = apply(inherit);
-        if (delta.has_value() && delta->value != State()) add_to_batch(*std::move(delta));
-    }
-}
-
-template <crdt::delta_lattice State>
-void replicator<State>::seal_own_id() {
-    lineage_.add_sealed(me_);
+void replicator<State>::renew_id() noexcept {
     me_.incarnation = coterie::detail::mix64(~me_.incarnation);
-    has_own_shares_ = false;
+    estate_ = {};
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::move_to_lineage(shared& delta) {
-    if (!inheritance::has_shares || !may_take_over()) return;
-
-    has_own_shares_ = has_own_shares_ || !lineage_.is_owned();
-    if (has_own_shares_) return;
-    crdt::detail::share_mover mover(me_, lineage_, current().versions);
-    if (mover.move_in(current().value, delta.value)) raise_version(lineage_.name(), delta);
+void replicator<State>::advance_handoffs(steady_time now, output& out) {
+    if (has_handed_off()) return;
+    if (!has_data_ && has_cluster_data()) {
+        has_data_ = true;
+        claim_earlier_starts(now, out);
+    }
+    has_heard_peers_ = has_heard_peers_ || (has_data_ && mesh_.peers_before(1).empty());
+    do {
+        if (std::exchange(is_ledger_changed_, false)) review_ledger(now, out);
+        if (!is_ledger_changed_) return_to_nodes(now, out);
+        if (!is_ledger_changed_) advance_claims(now, out);
+    } while (is_ledger_changed_);
+    if (!ready_at_.has_value() && has_data_ && !is_claim_about_to_end()) ready_at_ = last_token();
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::raise_version(const causality::replica_id& name, shared& delta) {
-    if (const auto raised = current().versions.increment(name)) delta.versions.merge(*raised);
+void replicator<State>::review_ledger(steady_time now, output& out) {
+
+    const bool is_fenced = ledger().at(me_).quota.rank > 0 || ledger().at(me_).is_gone;
+    if (is_fenced) renew_id();
+    if (is_fenced || ledger().is_gone(name_)) return register_start({}, now, out);
+
+    estate_.shares = ledger().ancestors(me_, &detail::start_record::shares);
+    const auto were_parked = std::exchange(estate_.parked, {});
+    for (const causality::replica_id& id : estate_.shares) {
+        const detail::start_record start = ledger().at(id);
+        if (!start.is_gone && start.shares.heir.id != id.id) estate_.parked.insert(id);
+    }
+    if (!std::ranges::includes(were_parked, estate_.parked)) {
+        estate_.parked_after = mesh_.peer_changes();
+        estate_.parked_round = mesh_.begin_round();
+    }
+
+    if (!estate_.shares.empty()) mesh_.relay_all(now);
+
+    const auto had_quota_of =
+        std::exchange(estate_.quota, ledger().ancestors(me_, &detail::start_record::quota));
+    if (estate_.quota != had_quota_of) collect_quota(state(), now, out);
+    review_claims(now);
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::collect_quota(const State& news, steady_time now, output& out) {
+    if constexpr (inheritance::has_quota) {
+        bool is_mentioned = false;
+        detail::for_each_quota(news, [&](const causality::replica_id& id, std::uint64_t  ) {
+            is_mentioned = is_mentioned || estate_.quota.contains(id);
+        });
+        if (!is_mentioned) return;
+        const auto collect = [&](State& value, const causality::replica_id& me) {
+            detail::collect_quota(value, news, estate_.quota, me);
+        };
+        auto delta = apply(collect);
+        if (!delta.has_value() || delta->value == State()) return;
+        mesh_.relay_all(now);
+        add_to_batch(*std::move(delta));
+        commit(now, out);
+    }
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::grant_quota(const causality::replica_id& id, const link& heir,
+                                    detail::ledger& entries) const {
+    if (!inheritance::has_quota) return;
+    entries.starts[id].quota = detail::succession().granted_to(heir.id());
+
+    entries.starts[heir.id()].node = heir.at;
+}
+
+template <crdt::delta_lattice State>
+void replicator<State>::return_to_nodes(steady_time now, output& out) {
+    if (estate_.parked.empty()) return;
+    detail::ledger entries;
+    for (const link& peer : mesh_.links()) {
+
+        const bool is_current = peer.start.number > estate_.parked_after ||
+                                peer.start.synced.round >= estate_.parked_round;
+        if (!peer.accepts_handoff() || !is_current) continue;
+        const causality::replica_id heir = peer.id();
+
+        if (ledger().at(heir).shares.rank > 0 || ledger().at(heir).quota.rank > 0) continue;
+        auto id = estate_.parked.lower_bound({heir.id, 0});
+        for (; id != estate_.parked.end() && id->id == heir.id; ++id) {
+            const detail::start_record start = ledger().at(*id);
+            entries.starts[*id].shares = start.shares.granted_to(heir);
+            const bool is_uncontested =
+                start.quota.rank == 0 || start.quota == detail::succession::claimed_by(heir);
+            if (is_uncontested) grant_quota(*id, peer, entries);
+        }
+    }
+    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+}
+
+template <crdt::delta_lattice State>
+auto replicator<State>::choose_heir(std::uint64_t position) const -> const link* {
+    const link* best = nullptr;
+    std::size_t least = 0;
+    for (const link& peer : mesh_.links()) {
+        if (!peer.accepts_handoff() || peer.seems_down() || peer.position() < position) continue;
+        const causality::replica_id heir = peer.id();
+        std::size_t handoffs = 0;
+        for (const auto& [id, start] : ledger().starts)
+            if (start.is_gone && start.shares.heir == heir) ++handoffs;
+        if (best == nullptr || handoffs < least ||
+            (handoffs == least && peer.start.number > best->start.number)) {
+            best = &peer;
+            least = handoffs;
+        }
+    }
+    return best;
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::holds_quota() const {
+    std::set<causality::replica_id> own =
+        ledger().ancestors(header_.start, &detail::start_record::quota,  true);
+    own.insert(header_.start);
+    bool has_some = false;
+    detail::for_each_quota(state(), [&](const causality::replica_id& id, std::uint64_t quota) {
+        has_some = has_some || (quota > 0 && own.contains(id));
+    });
+    return has_some;
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::hand_off(const stop_progress& stop, steady_time now, output& out) {
+    const link* const favourite = choose_heir(0);
+    const bool may_wait =
+        favourite != nullptr && now < stop_.waits_until && stop.stage != stop_stage::departing;
+    std::string awaited;
+    if (may_wait) awaited = favourite->at + " has not acknowledged the handoff";
+    if (stop_.strands_quota) awaited = "no peer that stays has taken the quota";
+    if (stop_.handoff_position > 0)
+        return mesh_.was_ledger_confirmed(stop_.handoff_position) ? "" : awaited;
+
+    const link* const heir = choose_heir(stop_.position);
+    if (may_wait && heir != favourite) return awaited;
+    if (heir == nullptr && (stop_.strands_quota || !stop.is_leaving)) return awaited;
+    if (!mesh_.was_ledger_confirmed(stop_.position)) return awaited;
+
+    detail::ledger entries;
+    detail::start_record& own = entries.starts[header_.start];
+    if (heir != nullptr && has_estate()) {
+        if (!has_handed_off()) own.shares = own.shares.granted_to(heir->id());
+        if (stop.is_leaving) grant_quota(header_.start, *heir, entries);
+    }
+    if (stop.is_leaving) {
+        own.node = name_;
+        own.is_gone = true;
+        for (const causality::replica_id& id : ledger().starts_of(name_))
+            entries.starts[id].is_gone = true;
+    }
+    stop_.handoff_position = write_ledger(std::move(entries), now, out);
+    stop_.waits_until = saturating_add(now, options_.relay_delay);
+    renew_id();
+    return hand_off(stop, now, out);
+}
+
+}
+
+// <coterie/replication/impl/replicator/mesh_links.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::add_peer(const std::string& name) {
+    if (find_peer(name) != nullptr) return;
+    remove_peer(name);
+    stop_awaiting(name);
+    exchange_.add_peer(name).next_held = end_of_held();
+    begin_round();
+    note_peer_change();
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::remove_peer(const std::string& name) {
+    if (find_peer(name) != nullptr || absent_.contains(name)) note_peer_change();
+    exchange_.remove_peer(name);
+    absent_.erase(name);
+    review_at_ = steady_time::min();
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::lose_peer(const std::string& name) {
+    if (name == name_ || absent_.contains(name)) return;
+    note_versions();
+    const link* const former = find_peer(name);
+    const std::uint64_t version = former != nullptr ? former->start.version : 0;
+    remove_peer(name);
+    if (absent_.size() < most_former_peers) absent_[name] = version;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::retire_peer(const std::string& name) {
+    if (name == name_) return;
+    if (std::ranges::count_if(links(), &link::has_left) >= std::ptrdiff_t{most_former_peers})
+        exchange_.remove_peer(std::string(std::ranges::find_if(links(), &link::has_left)->at));
+    add_peer(name);
+    note_peer_change();
+    link& leaver = *exchange_.find(name);
+    leaver.has_left = true;
+
+    leaver.offer = leaver.state_from = exchange_.next() + 1;
+    leaver.outgoing.reset();
+    leaver.end_backoff({});
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::set_seeds(const std::vector<std::string>& names) {
+    std::erase_if(seeds_,
+                  [&](const auto& seed) { return std::ranges::count(names, seed.first) == 0; });
+    for (const std::string& name : names)
+        seeds_.try_emplace(name, name != name_ && exchange_.find(name) == nullptr);
+    review_at_ = steady_time::min();
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::string> delta_mesh<State>::peers() const {
+    std::vector<std::string> names;
+    for (const link& p : links())
+        if (!p.has_left) names.push_back(p.at);
+    std::sort(names.begin(), names.end());
+    return names;
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::uint64_t> delta_mesh<State>::confirmed() const {
+    std::vector<std::uint64_t> positions;
+    for (const link& p : links())
+        if (!p.has_left) positions.push_back(p.position());
+    std::sort(positions.rbegin(), positions.rend());
+    return positions;
+}
+
+template <crdt::delta_lattice State>
+crdt::anti_entropy_status delta_mesh<State>::status() const noexcept {
+    crdt::anti_entropy_status counts = exchange_.status();
+    const auto left = static_cast<std::uint64_t>(std::ranges::count_if(links(), &link::has_left));
+    counts.peers -= left;
+    counts.peers_behind -= left;
+    return counts;
+}
+
+template <crdt::delta_lattice State>
+expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::string& from,
+                                                                   const message& m,
+                                                                   steady_time now, output& out) {
+
+    if (is_complete() && absent_.contains(from) && exchange_.find(from) == nullptr) {
+        auto still_absent = absent_.extract(from);
+        retire_peer(from);
+        absent_.insert(std::move(still_absent));
+    }
+    link* const sender = exchange_.find(from);
+    if (sender == nullptr) return exchange_.refuse(crdt::anti_entropy_errc::unknown_peer);
+
+    if (m.is_request() || (m.header.has_value() && m.header->receiver != exchange_.session())) {
+        send_report(*sender, progress(), out);
+        return {};
+    }
+    if (m.header.has_value()) take_header(*sender, *m.header, now);
+    if (m.report.has_value()) take_report(*sender, *m.report, now);
+    if (m.summary.has_value()) send_state(*sender, *m.summary, now, out);
+
+    expected<void, crdt::anti_entropy_errc> taken;
+    if (m.exchange.has_value()) taken = take_exchange(*sender, *m.exchange, now, out);
+    peer_start& start = sender->start;
+    start.retries = 0;
+    if (start.number == 0) {
+        note_peer_change();
+        start.number = peer_changes_;
+    }
+    const round_response& response = start.heard.response;
+    if (start.round > 0 && response.round == start.round && response.position <= sender->received)
+        start.synced = response;
+    review_level();
+    fetch(now, out);
+    add_headers(out);
+    return taken;
+}
+
+template <crdt::delta_lattice State>
+expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
+    link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out) {
+    const bool is_part = m.part.has_value() && !m.part->is_acknowledgement;
+
+    if (own_.is_departing && (is_part || m.delta.has_value())) return {};
+
+    const bool lacked_state = from.lacks_state();
+    const auto taken = exchange_.receive(&from, m, now, out);
+    for (const auto& change : out.events) hold(from, change.event, is_part, now);
+    if (is_part && taken.has_value() && from.start.fetched > 0) extend_fetch(now);
+    most_confirmed_ = std::max(most_confirmed_, from.position());
+    if (from.start.speaks == peer_version::second)
+        most_confirmed_with_ledger_ = std::max(most_confirmed_with_ledger_, from.position());
+
+    if (lacked_state && !from.lacks_state()) send_report(from, progress(), out);
+    review_at_ = std::min(review_at_, exchange_.after_interval(now));
+    return taken;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
+    exchange_.hear_of(from, header.session, now);
+    peer_start& start = from.start;
+    start.speaks = peer_version::second;
+    if (header.number <= start.heard.number) return;
+    if (header.is_departing && !start.heard.is_departing) start.version = version_;
+    if (header.wants_reply) start.is_reply_due = true;
+    start.heard = header;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::take_report(link& from, const progress_report& report, steady_time now) {
+    exchange_.hear_of(from, report.session, now);
+    from.start.report = report;
+    from.start.speaks = report.announces_version_2() ? peer_version::second : peer_version::first;
+    const auto own = report.confirmed.find(exchange_.session());
+
+    if (!report.announces_version_2() && own != report.confirmed.end() && own->second > 0)
+        from.start.synced = {.round = ~std::uint64_t{0}, .level = data_level::almost_complete};
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::tick(steady_time now, output& out) {
+    if (now >= review_at_) {
+        relay(now, now);
+        report_progress(out);
+        review_at_ = held_.empty() ? steady_time::max() : exchange_.after_interval(now);
+    }
+    review_level();
+    for (link& p : exchange_.peers()) advance_rounds(p, now);
+    exchange_.tick(now, out);
+    fetch(now, out);
+    for (link& p : exchange_.peers())
+        if (now >= time_to_talk(p)) talk(p, now, out);
+    add_headers(out);
+}
+
+template <crdt::delta_lattice State>
+steady_time delta_mesh<State>::next_deadline() const noexcept {
+    steady_time due = std::min(review_at_, fetch_until_);
+    for (const link& p : links()) due = std::min(due, time_to_talk(p));
+    return std::min(due, exchange_.next_deadline().value_or(steady_time::max()));
+}
+
+template <crdt::delta_lattice State>
+link_header delta_mesh<State>::header_for(const link& to) const noexcept {
+    link_header header = own_;
+    header.session = exchange_.session();
+    header.receiver = to.session.value_or(0);
+    header.round = to.start.round;
+    header.response = to.start.given;
+
+    const bool fetches_first =
+        may_be_far_behind_ && to.received == 0 && to.start.heard.level == data_level::complete;
+    if (to.has_id() && !fetches_first) header.offer = to.offer;
+    return header;
+}
+
+template <crdt::delta_lattice State>
+steady_time delta_mesh<State>::time_to_talk(const link& to) const noexcept {
+    constexpr steady_time at_once = steady_time::min();
+    constexpr steady_time never = steady_time::max();
+    const peer_start& start = to.start;
+    if (start.is_reply_due) return at_once;
+    if (to.has_left) return never;
+    if (start.speaks == peer_version::first && to.offer != 0) return at_once;
+    if (start.speaks != peer_version::second)
+        return start.synced.round == 0 ? start.retry_at : never;
+    if (is_round_due(to) || start.heard.round > start.given.round || header_for(to) != start.told)
+        return at_once;
+
+    const bool awaits_level = !is_complete() && start.heard.level != data_level::complete;
+    const bool awaits_response = start.heard.response.round < start.round;
+    return to.offer != 0 || awaits_response || awaits_level ? start.retry_at : never;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::talk(link& to, steady_time now, output& out) {
+    peer_start& start = to.start;
+    if (start.speaks == peer_version::first) send_state(to, {}, now, out);
+    const bool is_reply = std::exchange(start.is_reply_due, false);
+    if (now >= start.retry_at) ++start.retries;
+    if (!is_reply) start.retry_at = exchange_.after_interval(now);
+    if (start.speaks != peer_version::second)
+        return out.messages.push_back({.to = to.at, .message = {}});
+
+    const bool is_news = header_for(to) != start.told;
+    start.told = header_for(to);
+    const link_header request{.wants_reply = !is_reply && (!is_news || !to.has_id())};
+    out.messages.push_back({.to = to.at,
+                            .message = {.header = request},
+                            .via = is_news ? channel::stream : channel::datagram});
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::add_headers(output& out) {
+    for (auto& m : out.messages) {
+        const link& to = *exchange_.find(m.to);
+        if (to.start.speaks != peer_version::second || m.message.report.has_value()) continue;
+        link_header header = header_for(to);
+        header.number = ++last_header_;
+        header.wants_reply = m.message.header.value_or(header).wants_reply;
+        m.message.header = header;
+    }
+}
+
+template <crdt::delta_lattice State>
+std::uint64_t delta_mesh<State>::begin_stop(bool departs, steady_time now, output& out) {
+    decline_handoffs();
+    own_.is_departing = departs;
+    may_be_far_behind_ = false;
+    relay_all(now);
+    note_versions();
+    const std::uint64_t position = flush(now);
+    tick(now, out);
+    return position;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::note_versions() {
+    for (link& p : exchange_.peers())
+        if (!p.is_behind(exchange_.next()) && p.next_held == end_of_held())
+            p.start.version = version_;
+}
+
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::find_lagging() const {
+    for (const auto& [name, version] : absent_)
+        if (version < version_) return name;
+    for (const link& p : links())
+        if (!p.has_left && p.start.version < version_) return p.at;
+    return {};
+}
+
+}
+
+// <coterie/replication/impl/replicator/mesh_relay.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::hold(const link& sender, const shared& news, bool came_in_parts,
+                             steady_time now) {
+    if (news.value != State()) ++version_;
+
+    const bool is_first_fetch =
+        !is_complete() && sender.start.synced.round == 0 && news.is_second_hand;
+    if (is_first_fetch && (came_in_parts || coterie::encode(news).size() > 4096)) {
+        for (link& p : exchange_.peers())
+            if (&p != &sender) p.lose_state();
+        return exchange_.wake(now);
+    }
+    held_.push_back({.delta = news,
+                     .sender = sender.at,
+                     .session = sender.session.value_or(0),
+                     .up_to = sender.received,
+                     .relay_at = saturating_add(now, relay_delay_)});
+}
+
+template <crdt::delta_lattice State>
+std::optional<steady_time> delta_mesh<State>::relay_time(const held_delta& held,
+                                                         const link& to) const {
+    constexpr steady_time at_once = steady_time::min();
+    if (held.sender == to.at) return std::nullopt;
+    const link* const sender = find_peer(held.sender);
+    if (held.delta.is_second_hand || sender == nullptr || !to.session.has_value()) return at_once;
+
+    const std::optional<progress_report>& report = sender->start.report;
+    if (!report.has_value() || report->session != held.session) return held.relay_at;
+    const auto confirmed = report->confirmed.find(*to.session);
+    if (confirmed == report->confirmed.end()) return at_once;
+    if (confirmed->second < held.up_to) return held.relay_at;
+    return std::nullopt;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::relay(steady_time due_by, steady_time now) {
+    std::uint64_t first_needed = end_of_held();
+    for (link& p : exchange_.peers()) {
+        relay_to(p, due_by, now);
+        first_needed = std::min(first_needed, p.next_held);
+    }
+    for (; first_held_ < first_needed; ++first_held_) held_.pop_front();
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::relay_to(link& to, steady_time due_by, steady_time now) {
+    std::uint64_t& position = to.next_held;
+
+    if (!to.is_state_sent()) position = end_of_held();
+    std::uint64_t end_of_due = end_of_held();
+    for (; end_of_due > position; --end_of_due) {
+        const std::optional<steady_time> time = relay_time(held_at(end_of_due - 1), to);
+        if (time.has_value() && *time <= due_by) break;
+    }
+    if (position < end_of_due) {
+        shared missing{.is_second_hand = true};
+        for (; position < end_of_due; ++position) {
+            if (relay_time(held_at(position), to).has_value())
+                missing.merge(held_at(position).delta);
+        }
+        enqueue(std::move(missing), to.at, now);
+        ++relayed_;
+    }
+    while (position < end_of_held() && !relay_time(held_at(position), to).has_value()) ++position;
+}
+
+template <crdt::delta_lattice State>
+progress_report delta_mesh<State>::progress() const {
+    progress_report report;
+    report.session = exchange_.session();
+    report.confirmed[report.session] = 2;
+    report.nodes = id_of_node(name_);
+    for (const link& p : links()) {
+        if (p.has_left) continue;
+        report.nodes += id_of_node(p.at);
+        if (p.session.has_value() && !p.is_silent()) report.confirmed[*p.session] = p.position();
+    }
+    return report;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::report_progress(output& out) {
+    progress_report report = progress();
+    if (report == reported_) return;
+    for (const link& p : links()) {
+        if (!p.lacks_state() && !p.is_silent()) send_report(p, report, out);
+    }
+    reported_ = std::move(report);
+}
+
+}
+
+// <coterie/replication/impl/replicator/mesh_sync.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::fetch(steady_time now, output& out) {
+
+    const auto turn = [](const link& p) {
+        return std::pair(p.start.fetches, p.start.heard.level != data_level::complete);
+    };
+    link* source = nullptr;
+    for (link& p : exchange_.peers()) {
+        peer_start& start = p.start;
+        const bool is_under_way = p.received < start.fetched && start.heard.offer <= start.fetched;
+        if (is_under_way && now < fetch_until_) return;
+        if (std::exchange(start.fetched, 0) > 0 && start.heard.level == data_level::complete)
+            may_be_far_behind_ = false;
+        if (p.received < start.heard.offer && (source == nullptr || turn(p) < turn(*source)))
+            source = &p;
+    }
+    fetch_until_ = steady_time::max();
+    if (source == nullptr || own_.is_departing) return;
+
+    source->start.fetched = std::exchange(source->start.heard.offer, 0);
+    ++source->start.fetches;
+    extend_fetch(now);
+    state_summary summary = summarizer(exchange_.session()).summarize(state(), may_be_far_behind_);
+    if (coterie::encode(summary).size() > max_summary_) summary.clear();
+    out.messages.push_back(
+        {.to = source->at, .message = {.summary = std::move(summary)}, .via = channel::stream});
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::extend_fetch(steady_time now) {
+    fetch_until_ = now;
+    for (int i = 0; i < 30; ++i) fetch_until_ = exchange_.after_interval(fetch_until_);
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::send_state(link& to, const state_summary& summary, steady_time now,
+                                   output& out) {
+    if (to.offer == 0 || to.has_left) return;
+    to.reads_parts = true;
+    to.next_held = end_of_held();
+    if (summary.empty()) return exchange_.send_state(to, std::as_const(state()), now, out);
+    exchange_.send_state(to, summarizer(to.session.value_or(0)).missing(state(), summary), now,
+                         out);
+}
+
+template <crdt::delta_lattice State>
+bool delta_mesh<State>::is_round_due(const link& with) const noexcept {
+    const peer_start& start = with.start;
+    return start.round == start.synced.round &&
+           (start.round < wanted_round_ || start.synced.level < start.heard.level);
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::advance_rounds(link& with, steady_time now) {
+    peer_start& start = with.start;
+    if (start.speaks != peer_version::second || with.has_left) return;
+    if (is_round_due(with)) start.round = ++last_round_;
+    if (start.heard.round <= start.given.round) return;
+    relay_to(with, steady_time::max(), now);
+    start.given = {
+        .round = start.heard.round, .position = enqueue({}, with.at, now), .level = own_.level};
+}
+
+template <crdt::delta_lattice State>
+std::vector<std::string> delta_mesh<State>::peers_before(std::uint64_t round,
+                                                         std::uint64_t position) const {
+    std::vector<std::string> names;
+    for (const link& p : links())
+        if (!p.has_left && (p.start.synced.round < round || p.position() < position))
+            names.push_back(p.at);
+    return names;
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::note_peer_change() {
+    ++peer_changes_;
+    if (!is_complete()) round_for_level_ = begin_round();
+    review_at_ = steady_time::min();
+}
+
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::find_unheard() const {
+    if (const auto late = peers_before(round_for_level_); !late.empty()) return late.front();
+    if (!absent_.empty()) return absent_.begin()->first;
+    for (const auto& [name, is_awaited] : seeds_)
+        if (is_awaited) return name;
+    return {};
+}
+
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::find_awaited() const {
+    if (is_complete()) return {};
+    std::string unheard = find_unheard();
+    if (!unheard.empty()) return unheard;
+    for (const link& p : links())
+        if (!p.has_left && p.start.synced.level <= own_.level)
+            return "a node that " + p.at + " knows";
+    return peers().empty() ? "" : "its peers";
+}
+
+template <crdt::delta_lattice State>
+void delta_mesh<State>::review_level() {
+    if (is_complete() || std::ranges::all_of(links(), &link::has_left)) return;
+    data_level lowest = data_level::almost_complete;
+    bool has_complete_peer = false;
+    for (const link& p : links()) {
+        if (p.has_left) continue;
+        const bool is_late = p.start.synced.round < round_for_level_;
+        if (is_late && p.seems_down()) continue;
+        if (is_late) return;
+        lowest = std::min(lowest, p.start.synced.level);
+        has_complete_peer = has_complete_peer || p.start.synced.level == data_level::complete;
+    }
+    if (!has_complete_peer && !find_unheard().empty()) return;
+
+    const auto knows_same_nodes = [own = progress().nodes](const link& p) {
+        return p.has_left || (p.start.report.has_value() && p.start.report->nodes == own);
+    };
+    const bool is_mesh_heard =
+        lowest >= data_level::heard_all && std::ranges::all_of(links(), knows_same_nodes);
+    const auto next = static_cast<data_level>(static_cast<int>(lowest) + 1);
+    own_.level =
+        has_complete_peer || is_mesh_heard ? data_level::complete : std::max(own_.level, next);
+    if (is_complete()) may_be_far_behind_ = false;
 }
 
 }
@@ -80480,7 +81776,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 template <crdt::delta_lattice State>
 void replicator<State>::run_on(const host_traits& host) {
     name_ = host.node;
-    me_ = {.id = hash_of(hash_key(), name_), .incarnation = host.boot};
+    me_ = {.id = detail::id_of_node(name_), .incarnation = host.boot};
 
     mesh_.run_on(name_, me_.id + coterie::detail::mix64(host.boot), host.max_message);
     if (host.has_storage && options_.is_durable)
@@ -80491,35 +81787,36 @@ template <crdt::delta_lattice State>
 expected<void, std::string> replicator<State>::restore(persist_token token,
                                                        const snapshot& stored) {
     if (!log_.has_value()) return {};
-    return log_->read(token, stored,  true, mesh_.state(), recovered_);
+    return log_->read(token, stored,  true, mesh_.state());
 }
 
 template <crdt::delta_lattice State>
 expected<void, std::string> replicator<State>::replay(persist_token token, const record& stored) {
     if (!log_.has_value()) return {};
-    return log_->read(token, stored,  false, mesh_.state(), recovered_);
+    return log_->read(token, stored,  false, mesh_.state());
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::start(steady_time now, output&  ) {
+void replicator<State>::start(steady_time now, output& out) {
     COTERIE_ASSERT(!name_.empty() && "call run_on with the node's name and boot number first");
     durable_ = last_token();
-    drafts_until_ = saturating_add(now, options_.catch_up_time);
-    forget_witnesses_at_ = saturating_add(now, witness_timeout);
-    begin_lineage();
+    alone_until_ = saturating_add(now, time_alone);
+    if (!options_.takes_over) mesh_.decline_handoffs();
+    const detail::log_header stored = log_.has_value() ? log_->header() : detail::log_header();
+
+    if (options_.peers.empty() || ledger().starts.contains(stored.start))
+        for (const std::string& name : stored.witnesses) add_witness(name);
+    register_start(stored.start, now, out);
+    claim_earlier_starts(now, out);
 }
 
 template <crdt::delta_lattice State>
 void replicator<State>::add_peer(const std::string& name) {
-    are_peers_fixed_ = false;
-    if (name == name_ || mesh_.has_peer(name)) return;
+    if (name == name_) follows_members_ = true;
+    if (name == name_ || mesh_.find_peer(name) != nullptr) return;
     mesh_.add_peer(name);
+    add_witness(name);
     are_peers_changed_ = true;
-    if constexpr (needs_witnesses) {
-        lineage_.add_witness(name);
-        if (lineage_.stored().witnesses.size() > most_witnesses)
-            lineage_.forget_witnesses_but(peers());
-    }
 }
 
 template <crdt::delta_lattice State>
@@ -80528,9 +81825,8 @@ expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::st
                                                                    steady_time now, output& out) {
     commit(now, out);
     const auto taken = mesh_.receive(from, m, now, from_mesh_);
-    take_changes(out);
-    pass_messages(out);
-    if (m.report.has_value()) catch_up(now, out);
+    const bool is_part = m.exchange.has_value() && m.exchange->part.has_value();
+    take_changes(is_part ? static_cast<std::size_t>(m.exchange->part->size) : 0, now, out);
     if (waiting_.size() > 0) {
 
         waiting_.release(mesh_.confirmed(), [&out](std::uint64_t number) {
@@ -80541,48 +81837,58 @@ expected<void, crdt::anti_entropy_errc> replicator<State>::receive(const std::st
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::take_changes(output& out) {
+void replicator<State>::take_changes(std::size_t size, steady_time now, output& out) {
 
-    const bool knows_version = log_.has_value() || lineage_.is_owned();
-
-    for (const auto& change : from_mesh_.events) {
-        if (knows_version && lineage_.appears_in(change.event.versions)) lineage_.renew();
-        if (draft_.has_value()) draft_->merge(change.event);
-    }
+    for (const auto& change : from_mesh_.events) note_ledger_change(change.event.handoffs);
+    std::vector<std::shared_ptr<const State>> deltas;
     for (auto& change : from_mesh_.events) {
-        store(change.event, out);
-        announce(std::move(change.event.value), out);
+        store(change.event, out, std::exchange(size, 0));
+        auto delta = announce(std::move(change.event.value), out);
+        if (inheritance::has_quota && delta != nullptr) deltas.push_back(std::move(delta));
+    }
+    pass_messages(out);
+    advance_handoffs(now, out);
+    for (const auto& delta : deltas) {
+
+        const auto relay_own = [&](const causality::replica_id& id, std::uint64_t  ) {
+            if (id == me_) mesh_.relay_all(now);
+        };
+        detail::for_each_quota(*delta, relay_own,  false);
+        collect_quota(*delta, now, out);
     }
 }
 
 template <crdt::delta_lattice State>
 void replicator<State>::tick(steady_time now, output& out) {
-    has_ticked_ = true;
     commit(now, out);
-    catch_up(now, out);
     if (!may_send()) return;
     mesh_.tick(now, from_mesh_);
     pass_messages(out);
     token_of_tick_ = last_token();
     sent_position_ = last_position_;
+    if (now >= alone_until_) alone_until_ = steady_time::max();
+    advance_handoffs(now, out);
 }
 
 template <crdt::delta_lattice State>
 bool replicator<State>::may_stop_host() const {
     if (batch_.has_value() || sent_position_ < last_position_) return false;
-    if (final_position_ > 0 && mesh_.was_confirmed(last_position_)) return true;
+    if (stop_.position > 0 && mesh_.was_confirmed(last_position_)) return true;
     const std::vector<std::uint64_t> confirmed = mesh_.confirmed();
     return log_.has_value() || confirmed.empty() || confirmed.front() >= last_position_;
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::announce(State delta, output& out) const {
-    if (delta != State()) tell({.delta = std::make_shared<const State>(std::move(delta))}, out);
+std::shared_ptr<const State> replicator<State>::announce(State delta, output& out) const {
+    if (delta == State()) return nullptr;
+    auto change = std::make_shared<const State>(std::move(delta));
+    tell({.delta = change}, out);
+    return change;
 }
 
 template <crdt::delta_lattice State>
 void replicator<State>::pass_messages(output& out) {
-    if (lineage_.is_changed()) store(shared(), out);
+    if (log_.has_value() && log_->header() != header_) store(shared(), out);
     for (auto& m : from_mesh_.messages) {
         m.after = last_token();
         out.messages.push_back(std::move(m));
@@ -80591,18 +81897,11 @@ void replicator<State>::pass_messages(output& out) {
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::store(const shared& delta, output& out) {
-    if (log_.has_value()) log_->append(delta, mesh_.state(), lineage_, out);
-    lineage_.mark_stored();
-}
-
-template <crdt::delta_lattice State>
 std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
-    const bool is_batch_due = batch_.has_value() && !draft_.has_value();
-    if (!has_ticked_ || is_batch_due) return steady_time::min();
-    steady_time due = may_send() ? mesh_.next_deadline() : steady_time::max();
-    if (draft_.has_value()) due = std::min(due, drafts_until_);
-    if (!is_caught_up_) due = std::min(due, forget_witnesses_at_);
+    if (batch_.has_value()) return steady_time::min();
+    if (!may_send()) return std::nullopt;
+    steady_time due = mesh_.next_deadline();
+    if (!has_data_) due = std::min(due, alone_until_);
     if (due == steady_time::max()) return std::nullopt;
     return due;
 }
@@ -80610,42 +81909,84 @@ std::optional<steady_time> replicator<State>::next_deadline() const noexcept {
 template <crdt::delta_lattice State>
 replicator_status replicator<State>::status() const noexcept {
     return {.is_durable = log_.has_value(),
-            .is_caught_up = is_caught_up_,
+            .is_caught_up = is_ready() && has_heard_peers_,
             .updates = last_update_,
             .waiting = waiting_.size() + peers_wanted_.size(),
             .relayed = mesh_.relayed(),
             .snapshots = log_.has_value() ? log_->snapshots() : 0,
-            .exchange = mesh_.status()};
+            .exchange = mesh_.status(),
+            .claims = estate_.claims.size()};
 }
 
 template <crdt::delta_lattice State>
 std::string replicator<State>::continue_stop(const stop_progress& stop, steady_time now,
                                              output& out) {
-    catch_up_by(now);
     if (batch_.has_value()) return "updates are not stored yet";
     if (stop.stage == stop_stage::finishing) return {};
     const bool keeps_value = log_.has_value() && !stop.is_leaving;
-    if (keeps_value && (last_update_ == 0 || mesh_.was_confirmed(last_position_))) return {};
-    if (!keeps_value && final_position_ == 0) {
-        final_position_ = mesh_.depart(now, from_mesh_);
+    const bool has_begun = stop_.position > 0 && stop_.is_leaving == stop.is_leaving;
+    if (!has_begun && (!keeps_value || has_estate())) {
+        stop_ = {.position = mesh_.begin_stop(!keeps_value, now, from_mesh_),
+                 .waits_until = saturating_add(now, options_.relay_delay),
+                 .is_leaving = stop.is_leaving,
+                 .strands_quota = stop.is_leaving && has_estate() && holds_quota()};
         pass_messages(out);
     }
-    if (mesh_.was_confirmed(std::max(final_position_, last_position_)) || state() == State())
+    const std::string handoff = has_estate() || stop.is_leaving ? hand_off(stop, now, out) : "";
+    const std::string unsaved = find_unsaved(keeps_value, stop.is_leaving);
+    return unsaved.empty() ? handoff : unsaved;
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::find_unsaved(bool keeps_value, bool is_leaving) const {
+    if (keeps_value && (last_update_ == 0 || mesh_.was_confirmed(last_position_))) return {};
+    if (mesh_.was_confirmed(std::max(stop_.position, last_position_)) || state() == State())
         return {};
 
     const std::string lagging = mesh_.find_lagging();
     if (!lagging.empty()) return "no peer has taken over, and " + lagging + " may lack updates";
-    if (stop.is_leaving) return "no peer that stays has acknowledged the value";
+    if (is_leaving) return "no peer that stays has acknowledged the value";
     return peers().empty() || mesh_.was_confirmed(last_position_) ? "" : "no peer has all updates";
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::has_cluster_data() const {
+
+    const bool expects_peers = follows_members_ && alone_until_ != steady_time::max();
+    return mesh_.is_complete() || (!expects_peers && mesh_.find_awaited().empty());
+}
+
+template <crdt::delta_lattice State>
+bool replicator<State>::is_claim_about_to_end() const noexcept {
+    if (estate_.claims.empty() || !mesh_.absent().empty()) return false;
+    const auto is_peer = [this](const auto& name) { return mesh_.find_peer(name) != nullptr; };
+    const auto responds = [](const link& p) {
+        return p.has_left || !(p.is_refusing() || p.seems_down());
+    };
+    return std::ranges::all_of(header_.witnesses, is_peer) &&
+           std::ranges::all_of(mesh_.links(), responds);
 }
 
 template <crdt::delta_lattice State>
 std::string replicator<State>::why_not_ready(steady_time  , steady_time now, output& out) {
     const std::string awaited = mesh_.find_awaited();
-    if (awaited.empty()) return {};
-    mesh_.ask_if_complete(now, from_mesh_);
-    pass_messages(out);
-    return "waits for the state of " + awaited + ", or for remove_peer";
+    if (!awaited.empty()) return "waits for the state of " + awaited + ", or for remove_peer";
+    advance_handoffs(now, out);
+
+    if (!has_data_ || is_ready()) return {};
+    return ready_at_.has_value() ? "the state is not stored yet"
+                                 : "its claim to quota has not reached all peers";
+}
+
+template <crdt::delta_lattice State>
+std::size_t replicator<State>::replicas_read(std::uint64_t round) const {
+
+    std::size_t count = mesh_.find_awaited().empty() ? 1 : 0;
+    for (const link& peer : mesh_.links()) {
+        const detail::round_response& synced = peer.start.synced;
+        if (synced.round >= round && synced.level == detail::data_level::complete) ++count;
+    }
+    return count;
 }
 
 }
@@ -80659,9 +82000,6 @@ expected<std::uint64_t, crdt::crdt_errc> replicator<State>::update(Change&& chan
                                                                    const update_options& options,
                                                                    steady_time now, output& out) {
     if (changes_on_stack_ > 0) return unexpected(crdt::crdt_errc::update_in_progress);
-    const bool awaits_lineage = inheritance::has_shares && may_take_over() && !lineage_.is_owned();
-    if (awaits_lineage && now < drafts_until_ && !draft_.has_value()) draft_ = mesh_.state();
-
     auto delta = apply(change);
     if (!delta.has_value()) return unexpected(delta.error());
 
@@ -80691,7 +82029,7 @@ auto replicator<State>::apply(Change& change) -> expected<shared, crdt::crdt_err
     const auto with_id = [&](State& value) -> decltype(auto) { return change(value, own_id()); };
 
     const coterie::detail::counted_scope changing(changes_on_stack_);
-    State& value = current().value;
+    State& value = mesh_.state().value;
     crdt::detail::transaction<State> work(value);
     auto changes = crdt::detail::apply_change(work, value, with_id);
     if (!changes.has_value()) return unexpected(changes.error());
@@ -80716,14 +82054,16 @@ void replicator<State>::add_to_batch(shared delta) {
 
 template <crdt::delta_lattice State>
 void replicator<State>::commit(steady_time now, output& out) {
-    if (!batch_.has_value() || draft_.has_value()) return;
+    if (!batch_.has_value()) return;
     shared delta = *std::move(batch_);
     batch_.reset();
     const bool is_empty = delta == shared();
+    std::shared_ptr<const State> change;
     if (!is_empty) {
-        move_to_lineage(delta);
+        if (!estate_.shares.empty())
+            detail::share_folder(me_, estate_.shares).fold(mesh_.state().value, delta.value);
         store(delta, out);
-        announce(delta.value, out);
+        change = announce(delta.value, out);
     }
     const bool is_awaited =
         std::ranges::any_of(peers_wanted_, [](std::size_t wanted) { return wanted > 0; });
@@ -80739,6 +82079,7 @@ void replicator<State>::commit(steady_time now, output& out) {
         }
     }
     peers_wanted_.clear();
+    if (change != nullptr) collect_quota(*change, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -80755,6 +82096,21 @@ void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
 
 // <coterie/replication/follow_members.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
+
+namespace detail {
+
+template <class State>
+void watch_seeds(host& node, hosted<replicator<State>>& replica) {
+    if (replica.protocol().status().is_caught_up) return;
+    const std::vector<std::string> seeds = node.nodes_at_seeds();
+    std::vector<std::string> names = detail::contacts_of(node);
+    names.insert(names.end(), seeds.begin(), seeds.end());
+    replica.call([&](replicator<State>& r, auto  , auto&  ) { r.set_seeds(names); });
+    if (seeds.empty()) return;
+    node.after(std::chrono::milliseconds(100), [&] { detail::watch_seeds(node, replica); });
+}
+
+}
 
 template <class State>
 [[nodiscard]] expected<void, host_error> follow_members(host& node,
@@ -80777,8 +82133,11 @@ template <class State>
     for (const membership::member member : **members)
         on_verdict(std::string(member.name()), member.state());
 
+    const std::vector<std::string>& contacts = detail::contacts_of(node);
+    options.contacts.insert(options.contacts.end(), contacts.begin(), contacts.end());
     for (const std::string& name : options.contacts)
         if (!(*members)->find(name).has_value()) on_verdict(name, membership::member_state::dead);
+    detail::watch_seeds(node, replica);
     return {};
 }
 

@@ -16,6 +16,7 @@
 // Source: Balegas et al., "Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants", SRDS
 // 2015, arXiv:1503.09052.
 
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -38,6 +39,13 @@ namespace detail {
 
 template <class Replica>
 struct quota_move;
+
+/// Lets an heir take all that a replica holds, also while `value()` is too low for lack of an increment.
+struct quota_access {
+    static bool move(auto& counter, const auto& from, const auto& to, std::uint64_t amount) {
+        return counter.move(from, to, amount).has_value();
+    }
+};
 
 }  // namespace detail
 
@@ -70,13 +78,11 @@ public:
 
     /// Takes an amount from the quota of `r`. Returns: the delta.
     ///
-    /// Errors: invalid_amount; not_enough_quota, also for more than `value()`; counter_overflow if all that `r` ever took
-    /// does not fit 64 bits.
+    /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that `r` ever took does not fit 64 bits.
     expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-        // If quota was reissued and its old holder has spent it too, the quotas add up to more than the value.
-        if (n > quota(r) || n > value()) return unexpected(crdt_errc::not_enough_quota);
+        if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
         if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
@@ -98,8 +104,7 @@ public:
         return move(from, to, n);
     }
 
-    /// Returns what a replica may take, as far as is known here; at most 2^64 - 1. At the replica itself this is
-    /// exact.
+    /// Returns what a replica may take, as far as is known here. It is at most `value()`.
     [[nodiscard]] std::uint64_t quota(const Replica& r) const {
         detail::exact_sum in, out;
         out.add(taken_.at(r));
@@ -107,10 +112,11 @@ public:
             if (to == r) in.add(count);
             if (from == r && !(to == r)) out.add(count);
         });
-        return excess(in, out);
+        // If quota was reissued and its old holder has spent it too, the replicas hold more than is left.
+        return std::min(excess(in, out), value());
     }
 
-    /// Returns each replica that has ever had quota with its `quota`, sorted. Complexity: that of a sort.
+    /// Returns each replica that has ever had quota with what it holds, sorted. Complexity: that of a sort.
     [[nodiscard]] std::vector<std::pair<Replica, std::uint64_t>> quotas() const {
         std::map<Replica, detail::exact_sum> in, out;
         for_each_move([&](const Replica& from, const Replica& to, std::uint64_t count) {
@@ -156,6 +162,7 @@ public:
 
 private:
     friend struct codec<bounded_counter>;
+    friend struct detail::quota_access;
 
     using move_type = detail::quota_move<Replica>;
 

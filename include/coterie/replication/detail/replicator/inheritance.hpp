@@ -151,7 +151,8 @@ bool collect_quota(Value& value, const Value& news, const std::set<replica_id>& 
     bool has_found = false;
     if constexpr (std::same_as<Value, crdt::bounded_counter<>>) {
         for (const auto& [id, quota] : value.quotas())
-            if (quota > 0 && inherited.contains(id) && value.transfer(id, me, quota))
+            if (quota > 0 && inherited.contains(id) &&
+                crdt::detail::quota_access::move(value, id, me, quota))
                 has_found = true;
     } else if constexpr (crdt_struct<Value>) {
         const auto collect = [&](auto& field, const auto& changed) {
