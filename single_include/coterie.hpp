@@ -9722,6 +9722,12 @@ namespace detail {
 template <class Replica>
 struct quota_move;
 
+struct quota_access {
+    static bool move(auto& counter, const auto& from, const auto& to, std::uint64_t amount) {
+        return counter.move(from, to, amount).has_value();
+    }
+};
+
 }
 
 template <causality::replica_name Replica = causality::replica_id>
@@ -9746,8 +9752,7 @@ public:
     expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
-
-        if (n > quota(r) || n > value()) return unexpected(crdt_errc::not_enough_quota);
+        if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
         const std::uint64_t before = taken_.at(r);
         if (n > ~std::uint64_t{0} - before) return unexpected(crdt_errc::counter_overflow);
         bounded_counter delta;
@@ -9772,7 +9777,8 @@ public:
             if (to == r) in.add(count);
             if (from == r && !(to == r)) out.add(count);
         });
-        return excess(in, out);
+
+        return std::min(excess(in, out), value());
     }
 
     [[nodiscard]] std::vector<std::pair<Replica, std::uint64_t>> quotas() const {
@@ -9813,6 +9819,7 @@ public:
 
 private:
     friend struct codec<bounded_counter>;
+    friend struct detail::quota_access;
 
     using move_type = detail::quota_move<Replica>;
 
@@ -76344,7 +76351,8 @@ bool collect_quota(Value& value, const Value& news, const std::set<replica_id>& 
     bool has_found = false;
     if constexpr (std::same_as<Value, crdt::bounded_counter<>>) {
         for (const auto& [id, quota] : value.quotas())
-            if (quota > 0 && inherited.contains(id) && value.transfer(id, me, quota))
+            if (quota > 0 && inherited.contains(id) &&
+                crdt::detail::quota_access::move(value, id, me, quota))
                 has_found = true;
     } else if constexpr (crdt_struct<Value>) {
         const auto collect = [&](auto& field, const auto& changed) {
