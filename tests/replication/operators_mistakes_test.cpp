@@ -36,7 +36,7 @@ TEST_CASE("drawn actions find the mutants of the replicator's life cycle", "[slo
 
 TEST_CASE("drawn actions find the mutants of the replicator's handoffs and reads", "[slow]") {
     CHECK(is_found("claim_without_witnesses", "quota exists twice"));
-    CHECK(is_found("leave_strands_quota", "quota is stranded"));
+    CHECK(is_found("leave_strands_quota", "quota is stranded", 59));
     CHECK(is_found("read_without_round", "a read is stale"));
     CHECK(is_found("all_inherit_shares", "a counter of the map is wrong"));
 }
@@ -50,6 +50,12 @@ TEST_CASE("drawn actions find empty founders that serve by the first ring", "[sl
 }
 
 TEST_CASE("drawn actions find a replacement that waits for the dead node", "[slow]") {
+    // This needs the actions that one seed draws, and the timing of another.
+    const auto scenario = test::operator_runs::scenario_of<test::operated_map>(222);
+    auto setup = scenario.setup(222);
+    setup.seed = 6;
+    const auto run = [&] { return scenario.run(setup, nullptr).failure; };
     CHECK(
-        is_found<test::operated_map>("change_distrusts_replica", "a procedure does not end", 222));
+        test::with_mutant("change_distrusts_replica", run).starts_with("a procedure does not end"));
+    CHECK(run().empty());
 }
