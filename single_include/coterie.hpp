@@ -76159,9 +76159,9 @@ private:
         steady_time relay_at;
     };
 
-    std::uint64_t enqueue(shared delta, std::optional<std::string> only, steady_time now) {
+    std::uint64_t enqueue(shared delta, const std::optional<std::string>& only, steady_time now) {
         exchange_.make_room();
-        exchange_.buffer(std::move(delta), {.only = std::move(only)});
+        exchange_.buffer(std::move(delta), {.only = only});
         exchange_.wake(now);
         return exchange_.next();
     }
@@ -76914,7 +76914,7 @@ private:
     [[nodiscard]] bool is_claim_about_to_end() const noexcept;
     [[nodiscard]] std::string find_unsaved(bool keeps_value, bool is_leaving) const;
 
-    std::uint64_t write_ledger(detail::ledger entries, steady_time now, output& out);
+    std::uint64_t write_ledger(const detail::ledger& entries, steady_time now, output& out);
     void renew_id() noexcept;
     void advance_handoffs(steady_time now, output& out);
     void review_ledger(steady_time now, output& out);
@@ -80933,7 +80933,7 @@ void replicator<State>::register_start(const causality::replica_id& previous, st
     if (inheritance::has_quota && options_.takes_over && previous != me_ &&
         ledger().at(previous).node == name_)
         entries.starts[previous].quota = detail::succession::claimed_by(me_);
-    write_ledger(std::move(entries), now, out);
+    write_ledger(entries, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -80956,7 +80956,7 @@ void replicator<State>::claim_earlier_starts(steady_time now, output& out) {
     for (const causality::replica_id& id : ledger().starts_of(name_))
         if (ledger().at(id).shares.has_heir() && ledger().at(id).quota.rank == 0)
             entries.starts[id].quota = detail::succession::claimed_by(me_);
-    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    if (!entries.starts.empty()) write_ledger(entries, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -81029,7 +81029,7 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
         const detail::succession claim = ledger().at(id).quota;
         entries.starts[id].quota = claim.granted_to(claim.heir);
     }
-    write_ledger(std::move(entries), now, out);
+    write_ledger(entries, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -81055,7 +81055,7 @@ bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t rou
         if (ledger().holder_of(id) == id) entries.starts[id].quota = start.quota.reclaimed_by(me_);
         if (!start.is_gone) entries.starts[id].is_gone = true;
     }
-    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    if (!entries.starts.empty()) write_ledger(entries, now, out);
     advance_handoffs(now, out);
     return estate_.claims.empty();
 }
@@ -81096,10 +81096,10 @@ std::vector<quota_holder> replicator<State>::quota_holders(
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <crdt::delta_lattice State>
-std::uint64_t replicator<State>::write_ledger(detail::ledger entries, steady_time now,
+std::uint64_t replicator<State>::write_ledger(const detail::ledger& entries, steady_time now,
                                               output& out) {
     commit(now, out);
-    shared delta{.handoffs = std::move(entries)};
+    shared delta{.handoffs = entries};
     mesh_.state().handoffs.merge(delta.handoffs);
     note_ledger_change(delta.handoffs);
     store(delta, out);
@@ -81204,7 +81204,7 @@ void replicator<State>::return_to_nodes(steady_time now, output& out) {
             if (is_uncontested) grant_quota(*id, peer, entries);
         }
     }
-    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    if (!entries.starts.empty()) write_ledger(entries, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -81266,7 +81266,7 @@ std::string replicator<State>::hand_off(const stop_progress& stop, steady_time n
         for (const causality::replica_id& id : ledger().starts_of(name_))
             entries.starts[id].is_gone = true;
     }
-    stop_.handoff_position = write_ledger(std::move(entries), now, out);
+    stop_.handoff_position = write_ledger(entries, now, out);
     stop_.waits_until = saturating_add(now, options_.relay_delay);
     renew_id();
     return hand_off(stop, now, out);

@@ -226,7 +226,7 @@ private:
     [[nodiscard]] bool is_claim_about_to_end() const noexcept;
     [[nodiscard]] std::string find_unsaved(bool keeps_value, bool is_leaving) const;
 
-    std::uint64_t write_ledger(detail::ledger entries, steady_time now, output& out);
+    std::uint64_t write_ledger(const detail::ledger& entries, steady_time now, output& out);
     void renew_id() noexcept;
     void advance_handoffs(steady_time now, output& out);
     void review_ledger(steady_time now, output& out);

@@ -143,9 +143,9 @@ private:
         steady_time relay_at;
     };
 
-    std::uint64_t enqueue(shared delta, std::optional<std::string> only, steady_time now) {
+    std::uint64_t enqueue(shared delta, const std::optional<std::string>& only, steady_time now) {
         exchange_.make_room();
-        exchange_.buffer(std::move(delta), {.only = std::move(only)});
+        exchange_.buffer(std::move(delta), {.only = only});
         exchange_.wake(now);
         return exchange_.next();
     }

@@ -40,7 +40,7 @@ void replicator<State>::register_start(const causality::replica_id& previous, st
     if (inheritance::has_quota && options_.takes_over && previous != me_ &&
         ledger().at(previous).node == name_)
         entries.starts[previous].quota = detail::succession::claimed_by(me_);
-    write_ledger(std::move(entries), now, out);
+    write_ledger(entries, now, out);
 }
 
 /// Returns the starts of a node that have had quota, but no entry of their own in the ledger, as those of 0.3.0.
@@ -66,7 +66,7 @@ void replicator<State>::claim_earlier_starts(steady_time now, output& out) {
     for (const causality::replica_id& id : ledger().starts_of(name_))
         if (ledger().at(id).shares.has_heir() && ledger().at(id).quota.rank == 0)
             entries.starts[id].quota = detail::succession::claimed_by(me_);
-    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    if (!entries.starts.empty()) write_ledger(entries, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -140,7 +140,7 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
         const detail::succession claim = ledger().at(id).quota;
         entries.starts[id].quota = claim.granted_to(claim.heir);
     }
-    write_ledger(std::move(entries), now, out);
+    write_ledger(entries, now, out);
 }
 
 template <crdt::delta_lattice State>
@@ -166,7 +166,7 @@ bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t rou
         if (ledger().holder_of(id) == id) entries.starts[id].quota = start.quota.reclaimed_by(me_);
         if (!start.is_gone) entries.starts[id].is_gone = true;
     }
-    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    if (!entries.starts.empty()) write_ledger(entries, now, out);
     advance_handoffs(now, out);
     return estate_.claims.empty();
 }

@@ -33,10 +33,10 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Returns the position at which a peer has the entries.
 template <crdt::delta_lattice State>
-std::uint64_t replicator<State>::write_ledger(detail::ledger entries, steady_time now,
+std::uint64_t replicator<State>::write_ledger(const detail::ledger& entries, steady_time now,
                                               output& out) {
     commit(now, out);
-    shared delta{.handoffs = std::move(entries)};
+    shared delta{.handoffs = entries};
     mesh_.state().handoffs.merge(delta.handoffs);
     note_ledger_change(delta.handoffs);
     store(delta, out);
@@ -144,7 +144,7 @@ void replicator<State>::return_to_nodes(steady_time now, output& out) {
             if (is_uncontested) grant_quota(*id, peer, entries);
         }
     }
-    if (!entries.starts.empty()) write_ledger(std::move(entries), now, out);
+    if (!entries.starts.empty()) write_ledger(entries, now, out);
 }
 
 /// Prefers the newest of the peers that have inherited least, which in a deployment is this node's replacement.
@@ -210,7 +210,7 @@ std::string replicator<State>::hand_off(const stop_progress& stop, steady_time n
         for (const causality::replica_id& id : ledger().starts_of(name_))
             entries.starts[id].is_gone = true;
     }
-    stop_.handoff_position = write_ledger(std::move(entries), now, out);
+    stop_.handoff_position = write_ledger(entries, now, out);
     stop_.waits_until = saturating_add(now, options_.relay_delay);
     renew_id();
     return hand_off(stop, now, out);
