@@ -83,7 +83,7 @@ struct metered_codec {
         bytes += w.size();
     }
     static auto decode(reader& r, std::uint8_t /*version*/) {
-        return codec<metered_message>::decode(r);
+        return r.read<metered_message>();
     }
 };
 
