@@ -82,9 +82,7 @@ struct metered_codec {
         encode_to(w, m);
         bytes += w.size();
     }
-    static auto decode(reader& r, std::uint8_t /*version*/) {
-        return r.read<metered_message>();
-    }
+    static auto decode(reader& r, std::uint8_t /*version*/) { return r.read<metered_message>(); }
 };
 
 }  // namespace
