@@ -135,6 +135,8 @@ public:
     /// Errors: anti_entropy_errc.
     expected<void, error> receive(const Address& from, const message& m, steady_time now,
                                   output& out) {
+        // Otherwise two nodes that leave at once could hand over to each other.
+        if (is_departing_ && detail::carries_delta(m)) return {};
         return exchange_.receive(exchange_.find(from), m, now, out);
     }
 
@@ -146,14 +148,24 @@ public:
         return exchange_.next_deadline();
     }
 
-    /// See `stop_progress`. A stop waits until one peer has this node's updates, and a leave until all have everything.
-    [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time /*now*/,
-                                            output& /*out*/) const {
-        if (stop.stage == stop_stage::finishing || exchange_.peers().empty()) return {};
-        if (stop.is_leaving) return exchange_.is_anybody_behind() ? "a peer lacks updates" : "";
-        const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
-        return std::ranges::any_of(exchange_.peers(), has_updates) ? ""
-                                                                   : "no peer has the last updates";
+    /// See `stop_progress`. A stop waits until one peer has this node's updates. A leave waits until all have
+    /// everything, and fails unless one that stays has it.
+    [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time now,
+                                            output& /*out*/) {
+        if (stop.stage == stop_stage::finishing) return {};
+        if (!stop.is_leaving) {
+            if (exchange_.peers().empty() || is_handed_over()) return {};
+            return "no peer has the last updates";
+        }
+        if (stop.stage == stop_stage::handing_over)
+            return exchange_.is_anybody_behind() ? "a peer lacks updates" : "";
+        // An earlier acknowledgement may be that of a peer which has gone since.
+        if (!std::exchange(is_departing_, true)) {
+            exchange_.make_room();
+            publish(State(), now);
+        }
+        if (is_handed_over() || state() == State()) return {};
+        return "no peer that stays has acknowledged the value";
     }
     /// See `host::wait_until_ready`. A node is ready when it has merged the state of each peer.
     [[nodiscard]] std::string why_not_ready(steady_time /*since*/, steady_time /*now*/,
@@ -174,9 +186,15 @@ private:
         exchange_.wake(now);
     }
 
+    [[nodiscard]] bool is_handed_over() const {
+        const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
+        return std::ranges::any_of(exchange_.peers(), has_updates);
+    }
+
     detail::delta_exchange<peer, output> exchange_;
     std::uint64_t end_of_own_ = 0;  // the number after the last delta that was made here
     int updates_ = 0;               // on the stack
+    bool is_departing_ = false;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

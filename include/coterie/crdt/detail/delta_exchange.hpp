@@ -23,6 +23,12 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
+/// Returns whether a message has a delta, or a part of one.
+template <class State>
+[[nodiscard]] bool carries_delta(const anti_entropy_message<State>& m) noexcept {
+    return m.delta.has_value() || (m.part.has_value() && !m.part->is_acknowledgement);
+}
+
 /// `Peer` is a `sync_peer`, or derives from one. The messages and events of `Output` begin with a `message` and a delta.
 template <class Peer, class Output>
 class delta_exchange {

@@ -18,6 +18,7 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>
 #include <coterie/crdt/anti_entropy_status.hpp>
+#include <coterie/crdt/detail/delta_exchange.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/detail/replicator/delta_mesh.hpp>
 #include <coterie/replication/detail/replicator/mesh_message.hpp>
@@ -145,10 +146,10 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::st
 template <crdt::delta_lattice State>
 expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
     link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out) {
-    const bool is_part = m.part.has_value() && !m.part->is_acknowledgement;
     // Otherwise two nodes that leave at once could hand over to each other.
-    if (own_.is_departing && (is_part || m.delta.has_value())) return {};
+    if (own_.is_departing && crdt::detail::carries_delta(m)) return {};
 
+    const bool is_part = m.part.has_value() && !m.part->is_acknowledgement;
     const bool lacked_state = from.lacks_state();
     const auto taken = exchange_.receive(&from, m, now, out);
     for (const auto& change : out.events) hold(from, change.event, is_part, now);
