@@ -88,6 +88,29 @@ struct swim_shops : shop_cluster {
     std::vector<std::string> contacts{"n0", "n1", "n2"};
 };
 
+/// Two hosts that share a counter by `anti_entropy`.
+struct exchange_pair {
+    using exchange = crdt::anti_entropy<crdt::g_counter<>, std::string>;
+
+    exchange_pair() {
+        for (const char* name : {"a", "b"}) {
+            net.add(name, [](host& node) {
+                const std::string peer = node.name() == "a" ? "b" : "a";
+                REQUIRE(node.add("count", exchange(node.boot(), {peer})));
+            });
+        }
+    }
+    hosted<exchange>& first() { return *world.program<sim::host>(0)->find<exchange>("count"); }
+    void increment() {
+        first().call([](exchange& e, steady_time now, auto&) {
+            REQUIRE(e.update(now, [&](auto& count) { return count.increment(e.own_id(1)); }));
+        });
+    }
+
+    sim::world world{1};
+    sim::host_network net{world};
+};
+
 }  // namespace
 
 TEST_CASE("a whole map stops quickly, and keeps the writes that asked for no sync") {
@@ -119,6 +142,26 @@ TEST_CASE("a leaving map node gives its hints to the live replicas, or reports t
         c.isolate({"a"});
         CHECK_ENDS(leave(c.world, {0}), "keys for other nodes are not handed off");
     }
+}
+
+TEST_CASE("while no two clocks agree, a map node is not ready, keeps its hints, and says why") {
+    clustered_world c({"a", "b", "c", "d"});
+    c.crash("d");
+    c.world.run_for(minutes(1));
+    c.write_all("a");
+    REQUIRE(stop(c.world, {0, 1, 2}).empty());
+    for (trace::node_id id = 0; id < 4; ++id) {
+        c.world.step_clock(id, seconds(2 * id));
+        c.world.restart(id);
+    }
+    CHECK_ENDS(readiness(c.world, 0), "no peer's wall clock agrees with this node's");
+    CHECK_ENDS(leave(c.world, {0}), "no peer's wall clock agrees with this node's");
+
+    c.start("a");
+    for (trace::node_id id = 0; id < 4; ++id) c.world.set_clock(id, c.world.wall_now());
+    CHECK(readiness(c.world, 0) == "ready");
+    c.write_all("a");
+    CHECK_ENDS(leave(c.world, {0}), "this node is a member, as far as it knows");
 }
 
 TEST_CASE("a map node leaves only after its removal from the ring") {
@@ -278,21 +321,26 @@ TEST_CASE("new replicators do not make each other ready") {
 }
 
 TEST_CASE("a hosted anti_entropy waits for its peer") {
-    using exchange = crdt::anti_entropy<crdt::g_counter<>, std::string>;
     const bool is_leaving = GENERATE(false, true);
     const bool is_cut_off = GENERATE(false, true);
-    sim::world world(1);
-    sim::host_network net(world);
-    for (const char* name : {"a", "b"}) {
-        net.add(name, [](host& node) {
-            REQUIRE(node.add("count", exchange(node.boot(), {node.name() == "a" ? "b" : "a"})));
-        });
-    }
-    if (is_cut_off) world.partition({{0}});
-    CHECK(readiness(world, 0) == (is_cut_off ? "count: waits for the state of b" : "ready"));
+    exchange_pair c;
+    if (is_cut_off) c.world.partition({{0}});
+    CHECK(readiness(c.world, 0) == (is_cut_off ? "count: waits for the state of b" : "ready"));
+    c.increment();
+    CHECK(stop(c.world, {0}, is_leaving).empty() != is_cut_off);
+}
 
-    world.program<sim::host>(0)->find<exchange>("count")->call([](auto& e, steady_time now, auto&) {
-        REQUIRE(e.update(now, [&](auto& count) { return count.increment(e.own_id(1)); }));
-    });
-    CHECK(stop(world, {0}, is_leaving).empty() != is_cut_off);
+TEST_CASE("the last replica of an anti_entropy cannot leave") {
+    exchange_pair c;
+    REQUIRE(readiness(c.world, 0) == "ready");
+    c.increment();
+    c.world.run_for(seconds(1));
+    node_ids leaving{0};
+    SECTION("its peer has left") { REQUIRE(leave(c.world, {1}).empty()); }
+    SECTION("its peer has crashed") { c.world.crash(1); }
+    SECTION("its peer leaves too") { leaving.push_back(1); }
+    SECTION("it has no peer") {
+        c.first().call([](auto& e, steady_time, auto&) { e.remove_peer("b"); });
+    }
+    CHECK_ENDS(leave(c.world, leaving), "no peer that stays has acknowledged the value");
 }

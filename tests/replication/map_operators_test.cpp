@@ -11,5 +11,5 @@ TEST_CASE("a map keeps its writes under an operator's actions", "[slow]") {
 }
 
 TEST_CASE("a map keeps its writes under an operator's actions, in many seeds", "[.sweep]") {
-    coterie::test::operator_runs::check_seeds<coterie::test::operated_map>(1, 500);
+    coterie::test::operator_runs::check_seeds<coterie::test::operated_map>(1, 1000);
 }

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/core/callback.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/replication/clustered_map.hpp>
@@ -56,6 +57,10 @@ public:
             if (std::erase(others, removed.name()) == 0) return done();
             change_ring(others, done);
         };
+        steps.wait_until_ready = [this](sim::node& n, const sim::step_done& done) {
+            host* const node = run_.world.program<sim::host>(n.id());
+            if (node != nullptr) wait_until_ready(*node, std::chrono::seconds(5), done);
+        };
         steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
             stop(run_.program<sim::host>(n.id()), is_leaving, std::move(done));
         };
@@ -75,11 +80,11 @@ public:
         for (const std::string& key : acknowledged_)
             read(nodes_.at(any_of(run_.operators.members())), key);
         run_.operators.for_each_host([this](host& node) {
-            node.wait_until_ready(std::chrono::seconds(1), [this](const auto& result) {
+            wait_until_ready(node, std::chrono::seconds(1), [this](const auto& result) {
                 if (!result) run_.fail("not ready in the calm: " + result.error().reason);
             });
         });
-        run_.run_for(std::chrono::seconds(2));
+        run_.run_for(std::chrono::seconds(3));
         run_.expect(found_ == acknowledged_.size(), "a read fails in the calm");
         return acknowledged_.size();
     }
@@ -133,6 +138,25 @@ private:
         });
     }
 
+    /// Steps of the clocks outlast the calm. The operator sets them only if a node says so. Returns: whether it has.
+    bool mend_clocks(const std::string& complaint) {
+        if (!complaint.ends_with("no peer's wall clock agrees with this node's")) return false;
+        sim::world& world = run_.world;
+        // Keys cannot be read while their timestamps lie ahead, so no clock goes back.
+        wall_time latest = world.wall_now();
+        for (trace::node_id id = 0; id < world.node_count(); ++id)
+            latest = std::max(latest, world.at(id).wall_now());
+        for (trace::node_id id = 0; id < world.node_count(); ++id) world.set_clock(id, latest);
+        return true;
+    }
+
+    void wait_until_ready(host& node, std::chrono::seconds timeout, const auto& done) {
+        node.wait_until_ready(timeout, [this, &node, timeout, done](const auto& result) {
+            if (result || !mend_clocks(result.error().reason)) return done(result);
+            node.wait_until_ready(timeout, done);
+        });
+    }
+
     /// A change is over when each node has the new ring and is ready. One that was down must recover its ranges first.
     void change_ring(const std::vector<std::string>& names, const sim::step_done& done) {
         const std::chrono::seconds timeout(5);
@@ -143,8 +167,8 @@ private:
         run_.operators.for_each_host([&](host& node) {
             if (!nodes_.contains(node.name()) || std::ranges::count(names, node.name()) == 0)
                 return;
-            const auto on_changed = [&node, timeout, on_ready](const auto& view) {
-                if (view) node.wait_until_ready(timeout, on_ready);
+            const auto on_changed = [this, &node, timeout, on_ready](const auto& view) {
+                if (view) wait_until_ready(node, timeout, on_ready);
             };
             nodes_.at(node.name()).ring().change(ring_of(names), timeout, on_changed);
         });
@@ -155,7 +179,10 @@ private:
         const std::chrono::seconds limit(5);
         if (is_leaving) {
             leaving_boots_.insert(node.boot());
-            return node.leave(limit, std::move(done));
+            return node.leave(limit, [&, done = std::move(done)](bool is_clean) mutable {
+                mend_clocks(node.left_behind());
+                done(is_clean);
+            });
         }
         node.stop(limit, [&, done = std::move(done)](bool is_clean) mutable {
             if (operator_runs::is_healthy(run_.world.seed()) &&

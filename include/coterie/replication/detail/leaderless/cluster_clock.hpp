@@ -41,6 +41,8 @@ class cluster_clock {
 public:
     /// The time that a request waits for the peers' clocks, and the time between two probes meanwhile.
     static constexpr milliseconds patience{100};
+    /// What an operator is told while the node `awaits_time`.
+    static constexpr const char* no_time_text = "no peer's wall clock agrees with this node's";
 
     explicit cluster_clock(any_wall_clock clock) : clock_(std::move(clock)) {}
 

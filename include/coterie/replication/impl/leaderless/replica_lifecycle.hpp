@@ -169,7 +169,10 @@ std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_rea
         if (compares()) hints_.remove_if(redirect);
     }
 
-    return has_keys_of_others() ? "keys for other nodes are not handed off" : "";
+    if (!has_keys_of_others()) return {};
+    std::string awaited = "keys for other nodes are not handed off";
+    if (clock_->awaits_time()) (awaited += ": ") += detail::cluster_clock::no_time_text;
+    return awaited;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -213,6 +216,8 @@ std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since
                 return "waits for a quorum: no response from " + ring.nodes()[n].name;
         token = ring.same_until(token) + 1;
     } while (token != 0);
+    // Without the time, each write with W > 1 times out.
+    if (clock_->awaits_time()) return detail::cluster_clock::no_time_text;
 
     // An operator may now destroy the disk from which the keys were copied.
     if (std::ranges::any_of(unsynced_, [](const held_answer& a) { return a.to.empty(); }))
