@@ -8779,6 +8779,11 @@ private:
 // <coterie/crdt/detail/delta_exchange.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
+template <class State>
+[[nodiscard]] bool carries_delta(const anti_entropy_message<State>& m) noexcept {
+    return m.delta.has_value() || (m.part.has_value() && !m.part->is_acknowledgement);
+}
+
 template <class Peer, class Output>
 class delta_exchange {
 public:
@@ -9148,6 +9153,8 @@ public:
 
     expected<void, error> receive(const Address& from, const message& m, steady_time now,
                                   output& out) {
+
+        if (is_departing_ && detail::carries_delta(m)) return {};
         return exchange_.receive(exchange_.find(from), m, now, out);
     }
 
@@ -9157,13 +9164,22 @@ public:
         return exchange_.next_deadline();
     }
 
-    [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time  ,
-                                            output&  ) const {
-        if (stop.stage == stop_stage::finishing || exchange_.peers().empty()) return {};
-        if (stop.is_leaving) return exchange_.is_anybody_behind() ? "a peer lacks updates" : "";
-        const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
-        return std::ranges::any_of(exchange_.peers(), has_updates) ? ""
-                                                                   : "no peer has the last updates";
+    [[nodiscard]] std::string continue_stop(const stop_progress& stop, steady_time now,
+                                            output&  ) {
+        if (stop.stage == stop_stage::finishing) return {};
+        if (!stop.is_leaving) {
+            if (exchange_.peers().empty() || is_handed_over()) return {};
+            return "no peer has the last updates";
+        }
+        if (stop.stage == stop_stage::handing_over)
+            return exchange_.is_anybody_behind() ? "a peer lacks updates" : "";
+
+        if (!std::exchange(is_departing_, true)) {
+            exchange_.make_room();
+            publish(State(), now);
+        }
+        if (is_handed_over() || state() == State()) return {};
+        return "no peer that stays has acknowledged the value";
     }
 
     [[nodiscard]] std::string why_not_ready(steady_time  , steady_time  ,
@@ -9184,9 +9200,15 @@ private:
         exchange_.wake(now);
     }
 
+    [[nodiscard]] bool is_handed_over() const {
+        const auto has_updates = [this](const peer& p) { return p.confirmed >= end_of_own_; };
+        return std::ranges::any_of(exchange_.peers(), has_updates);
+    }
+
     detail::delta_exchange<peer, output> exchange_;
     std::uint64_t end_of_own_ = 0;
     int updates_ = 0;
+    bool is_departing_ = false;
 };
 
 }
@@ -44522,6 +44544,9 @@ public:
         error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
 
         if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
+        if constexpr (requires { call_.awaited(); }) {
+            if (code == call_errc::timed_out) why.reason = call_.awaited();
+        }
         result_.emplace(unexpect, std::move(why));
     }
 
@@ -70170,6 +70195,8 @@ public:
 
     static constexpr milliseconds patience{100};
 
+    static constexpr const char* no_time_text = "no peer's wall clock agrees with this node's";
+
     explicit cluster_clock(any_wall_clock clock) : clock_(std::move(clock)) {}
 
     void set_view(const std::string& self, const ring_view& view);
@@ -76582,12 +76609,15 @@ public:
 
     std::optional<result> poll(auto& replica, steady_time now, auto& out) {
         if (round_ == 0) round_ = replica.ask_peers();
-        if (!replica.reclaim_quota(name_, round_, now, out)) return std::nullopt;
+        awaited_ = replica.reclaim_quota(name_, round_, now, out);
+        if (!awaited_.empty()) return std::nullopt;
         return result();
     }
+    [[nodiscard]] const std::string& awaited() const noexcept { return awaited_; }
 
 private:
     std::string name_;
+    std::string awaited_;
     std::uint64_t round_ = 0;
 };
 
@@ -76802,7 +76832,8 @@ public:
 
     [[nodiscard]] std::vector<std::string> awaited_nodes() const;
 
-    bool reclaim_quota(const std::string& name, std::uint64_t round, steady_time now, output& out);
+    std::string reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
+                              output& out);
 
     void add_peer(const std::string& name);
 
@@ -76911,7 +76942,7 @@ private:
     std::shared_ptr<const State> announce(State delta, output& out) const;
     void pass_messages(output& out);
     [[nodiscard]] bool has_cluster_data() const;
-    [[nodiscard]] bool is_claim_about_to_end() const noexcept;
+    [[nodiscard]] bool is_claim_about_to_end() const;
     [[nodiscard]] std::string find_unsaved(bool keeps_value, bool is_leaving) const;
 
     std::uint64_t write_ledger(const detail::ledger& entries, steady_time now, output& out);
@@ -79360,7 +79391,10 @@ std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_rea
         if (compares()) hints_.remove_if(redirect);
     }
 
-    return has_keys_of_others() ? "keys for other nodes are not handed off" : "";
+    if (!has_keys_of_others()) return {};
+    std::string awaited = "keys for other nodes are not handed off";
+    if (clock_->awaits_time()) (awaited += ": ") += detail::cluster_clock::no_time_text;
+    return awaited;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -79402,6 +79436,8 @@ std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since
                 return "waits for a quorum: no response from " + ring.nodes()[n].name;
         token = ring.same_until(token) + 1;
     } while (token != 0);
+
+    if (clock_->awaits_time()) return detail::cluster_clock::no_time_text;
 
     if (std::ranges::any_of(unsynced_, [](const held_answer& a) { return a.to.empty(); }))
         return "the store has not synced its ranges";
@@ -81033,14 +81069,20 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
 }
 
 template <crdt::delta_lattice State>
-bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
-                                      output& out) {
+std::string replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round,
+                                             steady_time now, output& out) {
     if (mesh_.find_peer(name) == nullptr) remove_peer(name);
+    if (has_handed_off()) return "this node is stopping";
 
-    const auto has_rounds = [](const link& peer) { return peer.has_left || peer.has_id(); };
-    if (!std::ranges::all_of(mesh_.links(), has_rounds)) return false;
+    const std::vector<std::string> silent = mesh_.peers_before(round);
+    if (!silent.empty()) return "waits for " + silent.front();
 
-    if (has_handed_off() || !has_data_ || !mesh_.peers_before(round).empty()) return false;
+    for (const link& peer : mesh_.links())
+        if (!peer.has_left && !peer.has_id()) return "waits for the upgrade of " + peer.at;
+    if (!has_data_) {
+        const std::string source = mesh_.find_awaited();
+        return "waits for " + (source.empty() ? "other members to appear" : source);
+    }
     const std::optional<causality::replica_id> running = id_of(name);
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
@@ -81057,7 +81099,9 @@ bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t rou
     }
     if (!entries.starts.empty()) write_ledger(entries, now, out);
     advance_handoffs(now, out);
-    return estate_.claims.empty();
+    if (estate_.claims.empty()) return {};
+    const std::vector<std::string> awaited = awaited_nodes();
+    return "waits for " + (awaited.empty() ? "its peers" : awaited.front());
 }
 
 template <crdt::delta_lattice State>
@@ -81397,10 +81441,10 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::st
 template <crdt::delta_lattice State>
 expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
     link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out) {
+
+    if (own_.is_departing && crdt::detail::carries_delta(m)) return {};
+
     const bool is_part = m.part.has_value() && !m.part->is_acknowledgement;
-
-    if (own_.is_departing && (is_part || m.delta.has_value())) return {};
-
     const bool lacked_state = from.lacks_state();
     const auto taken = exchange_.receive(&from, m, now, out);
     for (const auto& change : out.events) hold(from, change.event, is_part, now);
@@ -81965,14 +82009,12 @@ bool replicator<State>::has_cluster_data() const {
 }
 
 template <crdt::delta_lattice State>
-bool replicator<State>::is_claim_about_to_end() const noexcept {
-    if (estate_.claims.empty() || !mesh_.absent().empty()) return false;
-    const auto is_peer = [this](const auto& name) { return mesh_.find_peer(name) != nullptr; };
+bool replicator<State>::is_claim_about_to_end() const {
+    if (estate_.claims.empty() || !absent_witnesses().empty()) return false;
     const auto responds = [](const link& p) {
         return p.has_left || !(p.is_refusing() || p.seems_down());
     };
-    return std::ranges::all_of(header_.witnesses, is_peer) &&
-           std::ranges::all_of(mesh_.links(), responds);
+    return std::ranges::all_of(mesh_.links(), responds);
 }
 
 template <crdt::delta_lattice State>

@@ -260,6 +260,16 @@ TEST_CASE("a reclaim that has timed out goes on, also if the node returns") {
     CHECK(c.holders(2) == holder_list{{"n1", 100, true}, {"n2", 200, true}});
 }
 
+TEST_CASE("a reclaim that times out names the node that it waits for") {
+    const bool is_listed = GENERATE(true, false);
+    box_offices c(true, is_listed);
+    c.world.crash(0);
+    c.world.crash(1);
+    c.at(2).remove_peer("n0");
+    c.wait_long();
+    CHECK(c.reclaim(2, "n0").error().reason == "waits for n1");
+}
+
 TEST_CASE("one reclaim frees all nodes from a witness that has never responded") {
     box_offices c;
     c.at(0).add_peer("x");

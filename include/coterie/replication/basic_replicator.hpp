@@ -108,8 +108,10 @@ public:
         const crdt::bounded_counter<>& counter) const;
     /// Returns the nodes that must respond before this one may use the quota that it has claimed.
     [[nodiscard]] std::vector<std::string> awaited_nodes() const;
-    /// See `replicator_calls::reclaim_quota`. Call it with one result of `ask_peers`, until it returns true.
-    bool reclaim_quota(const std::string& name, std::uint64_t round, steady_time now, output& out);
+    /// See `replicator_calls::reclaim_quota`. Call it with one result of `ask_peers`, until the text is empty.
+    /// Returns: what it waits for.
+    std::string reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
+                              output& out);
 
     /// Adds a peer. The node's own name adds none, but tells that each member of the cluster will be a peer.
     void add_peer(const std::string& name);
@@ -223,7 +225,7 @@ private:
     std::shared_ptr<const State> announce(State delta, output& out) const;
     void pass_messages(output& out);
     [[nodiscard]] bool has_cluster_data() const;
-    [[nodiscard]] bool is_claim_about_to_end() const noexcept;
+    [[nodiscard]] bool is_claim_about_to_end() const;
     [[nodiscard]] std::string find_unsaved(bool keeps_value, bool is_leaving) const;
 
     std::uint64_t write_ledger(const detail::ledger& entries, steady_time now, output& out);

@@ -13,6 +13,7 @@
 //   bool can_retry(const error&);                                             // optional; true: the host begins it again soon
 // Or it waits for a state that no event announces. The host then polls it:
 //   std::optional<result> poll(P&, steady_time, output&);
+//   std::string awaited() const;                                              // optional; the reason of a timeout
 // Both may have this, for a call that has timed out or was cancelled:
 //   abandoned abandon(P&, std::uint64_t number, steady_time, output&);
 // And this, with `static constexpr bool can_undo = true`, if a result that reaches nobody would hold a resource:

@@ -60,6 +60,9 @@ public:
         error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
         // The error of the last attempt tells why the time was not enough.
         if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
+        if constexpr (requires { call_.awaited(); }) {
+            if (code == call_errc::timed_out) why.reason = call_.awaited();
+        }
         result_.emplace(unexpect, std::move(why));
     }
 

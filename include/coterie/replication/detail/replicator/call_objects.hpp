@@ -138,12 +138,15 @@ public:
 
     std::optional<result> poll(auto& replica, steady_time now, auto& out) {
         if (round_ == 0) round_ = replica.ask_peers();
-        if (!replica.reclaim_quota(name_, round_, now, out)) return std::nullopt;
+        awaited_ = replica.reclaim_quota(name_, round_, now, out);
+        if (!awaited_.empty()) return std::nullopt;
         return result();
     }
+    [[nodiscard]] const std::string& awaited() const noexcept { return awaited_; }
 
 private:
     std::string name_;
+    std::string awaited_;
     std::uint64_t round_ = 0;
 };
 

@@ -144,14 +144,20 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
 }
 
 template <crdt::delta_lattice State>
-bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
-                                      output& out) {
+std::string replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round,
+                                             steady_time now, output& out) {
     if (mesh_.find_peer(name) == nullptr) remove_peer(name);
-    // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
-    const auto has_rounds = [](const link& peer) { return peer.has_left || peer.has_id(); };
-    if (!std::ranges::all_of(mesh_.links(), has_rounds)) return false;
+    if (has_handed_off()) return "this node is stopping";
     // Only a response shows that the start of a peer is running, and must be spared.
-    if (has_handed_off() || !has_data_ || !mesh_.peers_before(round).empty()) return false;
+    const std::vector<std::string> silent = mesh_.peers_before(round);
+    if (!silent.empty()) return "waits for " + silent.front();
+    // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
+    for (const link& peer : mesh_.links())
+        if (!peer.has_left && !peer.has_id()) return "waits for the upgrade of " + peer.at;
+    if (!has_data_) {
+        const std::string source = mesh_.find_awaited();
+        return "waits for " + (source.empty() ? "other members to appear" : source);
+    }
     const std::optional<causality::replica_id> running = id_of(name);
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
@@ -168,7 +174,9 @@ bool replicator<State>::reclaim_quota(const std::string& name, std::uint64_t rou
     }
     if (!entries.starts.empty()) write_ledger(entries, now, out);
     advance_handoffs(now, out);
-    return estate_.claims.empty();
+    if (estate_.claims.empty()) return {};
+    const std::vector<std::string> awaited = awaited_nodes();
+    return "waits for " + (awaited.empty() ? "its peers" : awaited.front());
 }
 
 template <crdt::delta_lattice State>

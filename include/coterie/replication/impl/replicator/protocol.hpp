@@ -217,14 +217,12 @@ bool replicator<State>::has_cluster_data() const {
 
 /// A node is ready with its quota if that takes only a round. It does without if a witness is away or cannot respond.
 template <crdt::delta_lattice State>
-bool replicator<State>::is_claim_about_to_end() const noexcept {
-    if (estate_.claims.empty() || !mesh_.absent().empty()) return false;
-    const auto is_peer = [this](const auto& name) { return mesh_.find_peer(name) != nullptr; };
+bool replicator<State>::is_claim_about_to_end() const {
+    if (estate_.claims.empty() || !absent_witnesses().empty()) return false;
     const auto responds = [](const link& p) {
         return p.has_left || !(p.is_refusing() || p.seems_down());
     };
-    return std::ranges::all_of(header_.witnesses, is_peer) &&
-           std::ranges::all_of(mesh_.links(), responds);
+    return std::ranges::all_of(mesh_.links(), responds);
 }
 
 template <crdt::delta_lattice State>
