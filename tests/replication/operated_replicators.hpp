@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -287,7 +288,10 @@ private:
         if (!node.runs<replicator>("value")) return;
         const int number = ++last_number_;
         const int earlier = uniform_between(random_, 0, number - 1);
+        const bool reads_first = number % 10 == 0;
+        const auto check_read = reads_first ? check_of_read() : nullptr;
         const auto change = [=, this](operated_value& value, causality::replica_id me) {
+            if (reads_first) check_read(value);
             const auto count = [&](auto& counter) { return counter.increment(me, number); };
             if (value.items.contains(earlier)) removed_by_[number] = earlier;
             value.items.remove(me, earlier);
@@ -298,14 +302,16 @@ private:
             change_stock(value.stock, me, number);
         };
         nodes_[node.name()].made.insert(number);
-        node.find<replicator>("value")->update(
-            change, {.replicas = bernoulli(random_, 0.2) ? 2U : 1U}, std::chrono::seconds(2),
-            [this, number](const auto& result) {
-                if (result) acknowledged_.insert(number);
-            });
+        const replication::update_options how{.replicas = bernoulli(random_, 0.2) ? 2U : 1U,
+                                              .read_replicas = reads_first ? 3U : 0U};
         hosted<replicator>& replica = *node.find<replicator>("value");
+        replica.update(change, how, std::chrono::seconds(2), [=, this](const auto& result) {
+            if (result) acknowledged_.insert(number);
+            if (result && reads_first) ++tally["updates after a read"];
+        });
         if (bernoulli(random_, 0.2)) transfer(replica);
-        if (bernoulli(random_, 0.1)) read(replica);
+        if (bernoulli(random_, 0.1))
+            replica.read(check_of_read(), 3, std::chrono::seconds(2), counting("reads"));
         if (bernoulli(random_, 0.03)) reclaim(replica, node.name());
         for (const auto& [name, model] : nodes_)
             if (!is_member(name) && bernoulli(random_, 0.05)) reclaim(replica, name);
@@ -339,9 +345,9 @@ private:
     }
 
     /// Unless a disk is lost meanwhile, three nodes had no more at the beginning than the read returns.
-    void read(hosted<replicator>& replica) {
-        const auto compare = [this, before = nodes_, members = run_.operators.members(),
-                              lost = lost_disks_](const operated_value& value) {
+    std::function<void(const operated_value&)> check_of_read() {
+        return [this, before = nodes_, members = run_.operators.members(),
+                lost = lost_disks_](const operated_value& value) {
             const auto is_included = [&](const std::string& name) {
                 return !before.contains(name) ||
                        std::ranges::includes(value.updates, before.at(name).held);
@@ -349,7 +355,6 @@ private:
             if (lost == lost_disks_ && nodes_.size() == before.size())
                 run_.expect(std::ranges::count_if(members, is_included) >= 3, "a read is stale");
         };
-        replica.read(compare, 3, std::chrono::seconds(2), counting("reads"));
     }
 
     /// After the operator has reclaimed the rest, the running nodes hold what the surviving updates leave.

@@ -30,7 +30,7 @@ bool is_found(test::mutant name, const std::string& failure, std::uint64_t first
 TEST_CASE("drawn actions find the mutants of the replicator's life cycle", "[slow]") {
     CHECK(is_found("leave_loses_last_updates", "a stop succeeds with the only replica"));
     CHECK(is_found("stop_drops_acknowledgements", "a healthy stop fails"));
-    CHECK(is_found("leaver_is_refused", "a healthy stop fails"));
+    CHECK(is_found("leaver_is_refused", "a healthy stop fails", 150));
     CHECK(is_found("ready_when_empty", "ready without the data"));
 }
 

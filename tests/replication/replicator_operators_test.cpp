@@ -21,7 +21,8 @@ void check_replicators(std::uint64_t seeds) {
     test::operator_runs::check_seeds<operated_replicators>(1, seeds);
     for (const auto& [what, times] : tally)
         std::printf("%s: %s\n", what.c_str(), std::to_string(times).c_str());
-    for (const char* what : {"transfers", "reclaims", "reads"}) CHECK(tally[what] >= seeds);
+    for (const char* what : {"transfers", "reclaims", "reads", "updates after a read"})
+        CHECK(tally[what] >= seeds);
     CHECK(tally["restores"] > 0);
     CHECK(tally["runs with exact quotas"] >= seeds * 9 / 10);
 }
