@@ -75,6 +75,15 @@ public:
                        "all updates are acknowledged");
     }
 
+    /// Stops the first node gracefully, which hands off its shares, and starts it again.
+    void restart_writer() {
+        bool has_stopped = false;
+        world.program<sim::host>(0)->stop(patience, [&](bool is_clean) { has_stopped = is_clean; });
+        bench::require(world.run_until([&] { return has_stopped; }, patience), "the writer stops");
+        world.restart(0);
+        world.run_for(patience);
+    }
+
     /// Returns the sum of a counter over all nodes, once they are quiet.
     double total(std::uint64_t crdt::anti_entropy_status::* counter) {
         world.run_for(patience);
@@ -124,7 +133,7 @@ void count_bytes(benchmark::UserCounters& counted) {
     replicator_mesh<counter_map> mesh(3);
     mesh.write(counters);
     for (int restarts = 1; restarts <= 1000; ++restarts) {
-        mesh.world.restart(0);
+        mesh.restart_writer();
         mesh.write(counters);
         if (restarts != 1 && restarts != 1000) continue;
         const std::size_t bytes = encode(mesh.at(0).state()).size();
