@@ -80,7 +80,7 @@ GROUPS = {
                      "It is 0 if the epoch is not remembered, and for index 0.")],
 }
 MARKUP = re.compile(r'<p class="rubric">namespace (?P<namespace>.*?)</p>|<dt class="sig .*?</dt>|</?dl', re.DOTALL)
-DECLARED_NAME = re.compile(r"operator\(\)|operator |operator[^(]+|~?\w+")
+DECLARED_NAME = re.compile(r"operator\(\)|operator |operator\b[^(]+|~?\w+")
 READ_GROUPS = """
     const textOf = (element) => element.textContent.replace(/\\s+/g, " ").trim();
     const nameOf = (signature) => textOf([...signature.querySelectorAll(".sig-name")].at(-1));
