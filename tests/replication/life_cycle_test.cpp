@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/random.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/g_counter.hpp>
 #include <coterie/membership/swim.hpp>
@@ -92,7 +94,7 @@ struct swim_shops : shop_cluster {
 struct exchange_pair {
     using exchange = crdt::anti_entropy<crdt::g_counter<>, std::string>;
 
-    exchange_pair() {
+    explicit exchange_pair(std::uint64_t seed = 1) : world(seed) {
         for (const char* name : {"a", "b"}) {
             net.add(name, [](host& node) {
                 const std::string peer = node.name() == "a" ? "b" : "a";
@@ -101,13 +103,17 @@ struct exchange_pair {
         }
     }
     hosted<exchange>& first() { return *world.program<sim::host>(0)->find<exchange>("count"); }
+    bool has_count(trace::node_id id) {
+        const host* const node = world.program<sim::host>(id);
+        return node != nullptr && node->find<exchange>("count")->protocol().state().value() == 1;
+    }
     void increment() {
         first().call([](exchange& e, steady_time now, auto&) {
             REQUIRE(e.update(now, [&](auto& count) { return count.increment(e.own_id(1)); }));
         });
     }
 
-    sim::world world{1};
+    sim::world world;
     sim::host_network net{world};
 };
 
@@ -343,4 +349,43 @@ TEST_CASE("the last replica of an anti_entropy cannot leave") {
         c.first().call([](auto& e, steady_time, auto&) { e.remove_peer("b"); });
     }
     CHECK_ENDS(leave(c.world, leaving), "no peer that stays has acknowledged the value");
+}
+
+TEST_CASE("an anti_entropy's leave keeps the value while its peer crashes, restarts or leaves") {
+    int clean_leaves = 0;
+    for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+        CAPTURE(seed);
+        exchange_pair c(seed);
+        REQUIRE(readiness(c.world, 0) == "ready");
+        c.increment();
+
+        bool is_leaving = false;
+        bool has_crash_taken_it = false;
+        const auto begin_leave = [&](trace::node_id id) {
+            c.world.program<sim::host>(id)->leave(seconds(5), [&, id](bool is_clean) {
+                // An operator keeps a node whose leave has failed.
+                if (!is_clean) return;
+                ++clean_leaves;
+                c.world.after({}, [&c, id] { c.world.crash(id); });
+            });
+        };
+        rng random(seed, "faults");
+        const auto soon = [&] {
+            return std::chrono::microseconds(uniform_between(random, 0, 10'000));
+        };
+        c.world.after(soon(), [&] {
+            is_leaving = true;
+            begin_leave(0);
+        });
+        c.world.after(soon(), [&] {
+            if (bernoulli(random, 0.4)) return begin_leave(1);
+            // No leave can know of a crash that follows the acknowledgement.
+            has_crash_taken_it = is_leaving && c.has_count(1);
+            c.world.crash(1);
+            if (bernoulli(random, 0.5)) c.world.restart(1);
+        });
+        c.world.run_for(seconds(6));
+        CHECK((c.has_count(0) || c.has_count(1) || has_crash_taken_it));
+    }
+    CHECK(clean_leaves > 250);
 }
