@@ -259,7 +259,7 @@ endif()
 
 # Nodes as processes of their own: processes/*_test.py start, kill and attack them.
 if(TARGET coterie::asio)
-    foreach(program IN ITEMS node attacker)
+    foreach(program IN ITEMS node attacker versioned_node)
         add_executable(processes_${program} processes/${program}.cpp)
         set_target_properties(
             processes_${program} PROPERTIES OUTPUT_NAME ${program}
@@ -269,6 +269,7 @@ if(TARGET coterie::asio)
         target_link_libraries(processes_${program} PRIVATE coterie_warnings coterie::asio)
         coterie_module_needs(processes processes_${program})
     endforeach()
+    target_compile_options(processes_versioned_node PRIVATE -O0)  # It mostly waits, and compiles faster so.
     # It is also preloaded into programs without a sanitizer, such as sh.
     add_library(mock_resolver MODULE processes/mock_resolver.cpp)
     set_target_properties(mock_resolver PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/processes)

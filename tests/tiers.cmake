@@ -36,6 +36,8 @@ set(slow_files
     consensus/background_snapshot
     consensus/backup
     consensus/backup_recipes
+    consensus/notices
+    consensus/priorities
     consensus/calls
     consensus/large_commands
     consensus/operators_mistakes
@@ -44,6 +46,7 @@ set(slow_files
     consensus/raft_mistakes
     consensus/recipes
     consensus/replicated_operators
+    consensus/rolling_upgrade
     consensus/requests
     consensus/slow_state
     consensus/snapshot_flow
@@ -142,7 +145,10 @@ set(slow_files
 set(fault_files
     consensus/backup
     consensus/backup_recipes
+    consensus/notices
+    consensus/priorities
     consensus/replicated_operators
+    consensus/rolling_upgrade
     consensus/stop_and_ready
     consensus/stored_faults
     consensus/stored_machine

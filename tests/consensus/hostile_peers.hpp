@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/raft_notice.hpp>
 #include <coterie/consensus/raft.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
@@ -285,6 +286,7 @@ private:
         if (m.kind == kind::pre_vote || m.kind == kind::pre_vote_answer) ++m.term;
         if (choices_(16) == 0) ++m.term;
         if (m.kind == kind::snapshot) add_part(m);
+        if (m.kind == kind::notice) m.part = encode(notice());
         for (std::uint64_t lies = choices_(4); lies > 1; --lies) {
             const std::array fields{&m.disk,   &m.term,  &m.index,  &m.log_term, &m.commit,
                                     &m.number, &m.clock, &m.offset, &m.size,     &m.sum};
@@ -297,6 +299,19 @@ private:
         // What came by a wire has no field that its kind does not have.
         const auto sent = decode<message>(encode(m));
         return sent.has_value() && choices_(4) > 0 ? *sent : m;
+    }
+    consensus::detail::raft_notice notice() {
+        consensus::detail::raft_notice n;
+        n.kind = static_cast<consensus::detail::notice_kind>(choices_(7));
+        n.number = number();
+        n.applied = number();
+        n.applied_term = choices_(2) == 0 ? node_.term_of(n.applied) : number();
+        n.members = choices_(2) == 0 ? node_.members() : members();
+        n.priority = static_cast<std::uint32_t>(choices_(2));
+        n.ticket = choices_(4);
+        n.changes = {{static_cast<consensus::change_kind>(choices_(3)), somebody()}};
+        n.raised_version = choices_(8) == 0 ? 1 : 0;
+        return n;
     }
     void add_part(message& m) {
         if (state_.empty() || choices_(8) == 0) {

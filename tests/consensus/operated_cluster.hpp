@@ -17,8 +17,6 @@
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/host.hpp>
-#include <coterie/core/nothing.hpp>
-#include <coterie/sim/host.hpp>
 
 #include "consensus/number_set.hpp"  // IWYU pragma: export
 #include "support/catch.hpp"
@@ -67,23 +65,6 @@ public:
         std::erase(others, leader());
         return others.front();
     }
-    /// Makes a call by `make(callback)`, and returns its result.
-    template <class Result, class Make>
-    Result result_of(Make make) {
-        std::vector<Result> results;
-        make([&](Result result) { results.push_back(std::move(result)); });
-        wait_until([&] { return !results.empty(); });
-        return results.front();
-    }
-    [[nodiscard]] sim::host& host_of(const std::string& name) {
-        return *world.program<sim::host>(id_of(name));
-    }
-    /// Returns why a node is not ready within a time, or an empty text.
-    std::string why_not_ready(const std::string& name, std::chrono::milliseconds limit) {
-        const auto ready = result_of<call_result<void, nothing>>(
-            [&](auto done) { host_of(name).wait_until_ready(limit, done); });
-        return ready.has_value() ? "" : ready.error().reason;
-    }
     /// Calls `change_members` on the leader, which must succeed.
     void change(const std::vector<consensus::member_change>& changes) {
         const auto members = result_of<call_result<consensus::configuration, consensus::raft_errc>>(
@@ -124,12 +105,15 @@ public:
 
     /// The identity of each node at its next start. A node that is not listed has no `first_voters`.
     std::map<std::string, consensus::raft_identity> settings;
+    /// The priority of each node at its next start.
+    std::map<std::string, std::uint32_t> priorities;
 
 private:
     void run_node(host& node) override {
         consensus::raft_identity identity = settings[node.name()];
         identity.name = node.name();
         events_[node.name()].clear();
+        options_.raft.priority = priorities[node.name()];
         auto& shared = *node.add("log", shared_numbers(identity, options_)).value();
         shared.on_event([this, name = node.name()](const shared_numbers::event& e) {
             events_[name].emplace_back(e.what, e.node);

@@ -34,6 +34,11 @@ TEST_CASE("drawn actions find the faults of restores, stops and readiness", "[sl
     check_found("ready_without_read", trouble::any, 50, "is ready without");
 }
 
+TEST_CASE("drawn actions find a command or a raise that comes too early", "[slow]") {
+    check_found("submit_ignores_version", trouble::any, 20, "a command of a later version");
+    check_found("raise_ignores_members", trouble::any, 100, "was raised without");
+}
+
 TEST_CASE("drawn actions find an empty voter that a restored cluster cannot take back",
           "[.sweep]") {
     check_found("snapshot_without_disks", trouble::restores, 3'000, "in add_member");

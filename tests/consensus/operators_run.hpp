@@ -20,16 +20,19 @@
 
 #include <coterie/consensus/backup.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/consensus/simulated_state.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/text.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/sim/cluster_operator.hpp>
 #include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
@@ -48,7 +51,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 enum class trouble : std::uint8_t {
-    /// Some kinds of action, with crashes and partitions during them.
+    /// Some kinds of action, with crashes and partitions during them. Versions and priorities are mixed.
     any,
     /// Partitions, restores and empty disks. Their rare orders would take hundreds of seeds of `any`.
     restores,
@@ -63,6 +66,12 @@ struct tally {
     std::map<sim::fault_kind, std::uint64_t> completed;
     std::uint64_t acknowledged = 0;
     std::uint64_t ready = 0;
+    std::uint64_t raised = 0;
+    std::uint64_t refused_raises = 0;
+    std::uint64_t refused_commands = 0;
+    std::uint64_t old_programs = 0;
+    std::uint64_t forwarded_changes = 0;
+    std::uint64_t removals_learned = 0;
 };
 
 inline sim::nemesis_profile draw_profile(trouble kind, rng& random) {
@@ -102,11 +111,35 @@ inline sim::nemesis_profile draw_profile(trouble kind, rng& random) {
     return profile;
 }
 
-template <class Machine>
+/// A ledger whose key "v2" needs version 2. A replica takes the version that is set when it is constructed.
+template <class Ledger>
+struct with_versions : Ledger {
+    static inline std::uint32_t machine_version = 0;
+    static std::uint32_t required_version(const typename Ledger::command& c) {
+        return c.first[0] == 'v' ? static_cast<std::uint32_t>(c.first[1] - '0') : 0;
+    }
+};
+
+}  // namespace coterie::test::raft_operators
+
+template <>
+struct coterie::codec<coterie::test::raft_operators::with_versions<coterie::test::memory_ledger>> {
+    using ledger = test::memory_ledger;
+    using machine = test::raft_operators::with_versions<ledger>;
+
+    static void encode(writer& w, const machine& m) { codec<ledger>::encode(w, m); }
+    static expected<machine, decode_error> decode(reader& r) {
+        return r.result(machine{r.value<ledger>()});
+    }
+};
+
+namespace coterie::test::raft_operators {
+
+template <class Ledger, class Machine = with_versions<Ledger>>
 class run {
 public:
     run(trouble kind, std::uint64_t seed, tally& counts)
-        : kind_(kind), counts_(&counts), random_(seed), world_(seed) {
+        : kind_(kind), counts_(&counts), random_(seed), mix_(seed, "mix"), world_(seed) {
         for (const std::string& name : first_voters_)
             network_.add(name, [this](host& node) { run_node(node); });
         sim::procedures& steps = operators_.steps;
@@ -160,6 +193,7 @@ private:
     using commands = std::map<std::uint64_t, std::string>;
     static constexpr bool is_stored = consensus::stored_machine<Machine>;
     static constexpr seconds call_timeout{2};
+    static constexpr std::uint32_t newest_version = 2;
 
     void fail(const std::string& what) {
         if (!failure_.empty()) return;
@@ -182,7 +216,7 @@ private:
     }
     Machine open_machine([[maybe_unused]] const std::string& name) {
         if constexpr (is_stored)
-            return {.rows = {stores_[name], random_()}};
+            return {{.rows = {stores_[name], random_()}}};
         else
             return {};
     }
@@ -196,8 +230,37 @@ private:
                                 .leases = false,
                                 .kept_entries = 8},
                        .snapshot_after_bytes = 2'000};
-        REQUIRE(
-            node.add("ledger", replica(identity, options, open_machine(node.name()))).has_value());
+        if (has_priorities_) options.raft.priority = draw_below(3);
+        Machine::machine_version = first_version_ + (operators_.is_upgraded(node.name()) ? 1 : 0);
+        if (too_old_.erase(node.name()) > 0) Machine::machine_version = newest_version;
+        auto added = node.add("ledger", replica(identity, options, open_machine(node.name())));
+        if (!added.has_value()) {
+            note_old_program(to_string(added.error()), Machine::machine_version);
+            Machine::machine_version = newest_version;
+            added = node.add("ledger", replica(identity, options, open_machine(node.name())));
+        }
+        REQUIRE(added.has_value());
+        (*added)->on_event([this, &node](const auto& e) { take_event(node, e); });
+    }
+    void take_event(host& node, const typename replica::event& e) {
+        if (e.what == e.removed) {
+            ++counts_->removals_learned;
+            if (!ever_removed_.contains(node.name())) fail(node.name() + " was never removed");
+        }
+        if (e.what != e.old_program) return;
+        note_old_program(describe(consensus::raft_errc::old_program), version_on(node));
+        too_old_.insert(node.name());
+        stopped_as_old_.insert(node.boot());
+        world_.after({}, [this, name = node.name()] {
+            if (host_of(name) == nullptr) return;
+            world_.restart(world_.find(name).value_or(0));
+        });
+    }
+    std::uint32_t draw_below(std::uint32_t end) {
+        return static_cast<std::uint32_t>(uniform_below(mix_, end));
+    }
+    static std::uint32_t version_on(host& node) {
+        return ledger_on(node).protocol().status().raft.machine_version;
     }
     /// Returns the leader of the highest term, or null.
     sim::host* leader() {
@@ -230,13 +293,55 @@ private:
         if (f.kind == sim::fault_kind::disk_revert) stores_[f.node] = store_copies_[f.node];
     }
     void change(consensus::change_kind what, const sim::node& n, const sim::step_done& done) {
-        if (sim::host* const node = leader())
-            ledger_on(*node).change_member(what, n.name(), call_timeout, done);
+        if (what == consensus::change_kind::remove) ever_removed_.insert(n.name());
+        sim::host* const node = kind_ == trouble::any ? any_member() : leader();
+        if (node == nullptr) return;
+        const auto take = [this, done, is_forwarded = node != leader()](const auto& members) {
+            if (members.has_value() && is_forwarded) ++counts_->forwarded_changes;
+            done(members);
+        };
+        ledger_on(*node).change_member(what, n.name(), call_timeout, take);
+    }
+    sim::host* any_member() {
+        return host_of(operators_.members()[uniform_below(mix_, operators_.members().size())]);
+    }
+    // The operator does not look first, and rolls nodes back at any time.
+    void raise_version(host& node) {
+        const std::uint32_t version = 1 + draw_below(newest_version);
+        std::map<std::string, std::uint64_t> old_processes;
+        operators_.for_each_host([&](host& member) {
+            if (version_on(member) < version && highest_raise() < version &&
+                ledger_on(node).protocol().log().members().contains(member.name()))
+                old_processes[member.name()] = member.boot();
+        });
+        const auto raise = possible_raises_.insert(version);
+        ledger_on(node).raise_version(version, call_timeout, [=, this](const auto& raised) {
+            if (!raised.has_value()) {
+                if (!raised.error().is_indeterminate) possible_raises_.erase(raise);
+                if (raised.error().cause == consensus::raft_errc::old_member)
+                    ++counts_->refused_raises;
+                return;
+            }
+            if (version > version_) ++counts_->raised;
+            version_ = std::max(version_, version);
+            for (const auto& [name, boot] : old_processes)
+                if (!ever_removed_.contains(name) &&
+                    (stopped_as_old_.contains(boot) ||
+                     (host_of(name) != nullptr && host_of(name)->boot() == boot)))
+                    fail("the version was raised without " + name);
+        });
+    }
+    [[nodiscard]] std::uint32_t highest_raise() const { return *possible_raises_.rbegin(); }
+    void note_old_program(const std::string& why, std::uint32_t version) {
+        ++counts_->old_programs;
+        if (version >= highest_raise() || !why.contains("too old"))
+            FAIL("cannot be rolled back: " << why);
     }
     void back_up(const sim::node& n, const sim::step_done& done) {
         if (n.state() != sim::node_state::up) return;
         backup_.clear();
         in_backup_ = acknowledged_;
+        version_in_backup_ = version_;
         hosted<replica>& ledger = ledger_on(*host_of(n.name()));
         ledger.backup(call_timeout, part_writer{&ledger, &backup_, done});
     }
@@ -254,6 +359,8 @@ private:
     };
     void restore(sim::node& n, const sim::step_done& done) {
         acknowledged_ = in_backup_;
+        version_ = version_in_backup_;
+        Machine::machine_version = newest_version;
         has_served_ = false;
         stores_[n.name()] = {};
         Machine machine = open_machine(n.name());
@@ -300,6 +407,8 @@ private:
             submit_to_all();
             operators_.for_each_host([this](host& node) {
                 if (uniform_below(random_, 8) == 0) check_ready(node);
+                if (kind_ == trouble::any && draw_below(64) == 0) raise_version(node);
+                if (draw_below(8) == 0) check_version(node);
             });
             world_.run_for(milliseconds(uniform_between(random_, 1, 400)));
         }
@@ -311,7 +420,9 @@ private:
     }
     void submit(host& node) {
         const std::string value = std::to_string(++submitted_);
-        const auto take = [this, value, before = last_position(), was_serving = has_served_,
+        const bool is_new = kind_ == trouble::any && draw_below(4) == 0;
+        const std::string key = is_new ? 'v' + std::to_string(version_on(node)) : "key";
+        const auto take = [this, key, value, before = last_position(), was_serving = has_served_,
                            began = world_.now()](const auto& position) {
             if (kind_ == trouble::only_stops && was_serving) {
                 if (!position.has_value() && position.error().is_indeterminate)
@@ -319,13 +430,25 @@ private:
                 if (world_.now() - began >= consensus::raft_options().election_timeout)
                     fail("a command has waited for an election timeout");
             }
-            if (!position.has_value()) return;
-            if (*position <= before || !acknowledged_.emplace(*position, "key=" + value).second)
+            if (!position.has_value()) {
+                if (!position.error().is_indeterminate) refused_.insert(key + '=' + value);
+                if (position.error().cause == consensus::raft_errc::needs_version)
+                    ++counts_->refused_commands;
+                return;
+            }
+            if (*position <= before || !acknowledged_.emplace(*position, key + '=' + value).second)
                 fail("lost: position " + std::to_string(*position) + " is used again");
             has_served_ = true;
             ++counts_->acknowledged;
         };
-        ledger_on(node).submit({"key", value}, call_timeout, take);
+        ledger_on(node).submit({key, value}, call_timeout, take);
+    }
+    void check_version(host& node) {
+        const auto& log = ledger_on(node).protocol().log().log();
+        for (std::uint64_t i = log.first(); i < log.next(); ++i)
+            if (Machine::required_version(log.command_at(i).command) >
+                std::min(version_on(node), highest_raise()))
+                fail(node.name() + " has stored a command of a later version");
     }
     void check_ready(host& node) {
         node.wait_until_ready(
@@ -353,6 +476,7 @@ private:
             if (!r.log().members().counts(node.name()) ||
                 !std::ranges::is_permutation(r.log().members().voters, operators_.members()))
                 fail(node.name() + " has other voters");
+            if (r.log().members().version < version_) fail("lost: the version of " + node.name());
             check_rows(r.machine());
         });
     }
@@ -366,6 +490,7 @@ private:
             else
                 applied[i] = machine.rows.at(key);
             if (!distinct.insert(applied[i]).second) fail("applied twice: " + applied[i]);
+            if (refused_.contains(applied[i])) fail("refused, and applied: " + applied[i]);
         }
         if (!std::ranges::includes(applied, acknowledged_))
             fail("lost: a member lacks an acknowledged command");
@@ -374,6 +499,10 @@ private:
     trouble kind_;
     tally* counts_;
     rng random_;
+    rng mix_;  // for versions and priorities
+    bool has_priorities_ =
+        (kind_ == trouble::any || kind_ == trouble::only_stops) && draw_below(2) == 0;
+    std::uint32_t first_version_ = draw_below(2);  // An upgrade adds one.
     std::vector<std::string> first_voters_ = draw_voters();
     std::string failure_;
 
@@ -384,6 +513,14 @@ private:
     commands in_backup_;
     std::set<std::string> stopped_;  // with `only_stops`, until they are ready again
     std::set<sim::fault_kind> begun_;
+    std::set<std::string> refused_;
+    std::set<std::string> ever_removed_;
+
+    std::uint32_t version_ = 0;  // the highest one that was acknowledged
+    std::uint32_t version_in_backup_ = 0;
+    std::multiset<std::uint32_t> possible_raises_{0};  // all that have not failed as not applied
+    std::set<std::string> too_old_;           // They get the newest version at their next start.
+    std::set<std::uint64_t> stopped_as_old_;  // by their boot numbers
 
     std::map<std::string, consensus::simulated_state::disk> stores_;
     std::map<std::string, consensus::simulated_state::disk> store_copies_;

@@ -77,6 +77,7 @@ TEST_CASE("options of raft") {
     SET_ALONE(good, max_snapshot_bytes) = test::no_size_limit;
     SET_ALONE(good, max_catch_up_bytes) = 0;
     SET_ALONE(good, max_catch_up_bytes) = test::no_size_limit;
+    SET_ALONE(good, priority) = ~0U;
     SET_ALONE(good, snapshot_part_bytes) = 1;
     SET_ALONE(good, snapshot_part_bytes) = test::no_size_limit;
     SET_ALONE(good, kept_entries) = 0;

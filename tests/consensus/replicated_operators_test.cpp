@@ -32,6 +32,13 @@ void check_trouble(trouble kind, std::uint64_t first, std::uint64_t seeds,
         CAPTURE(action);
         CHECK(counts.completed[action] > seeds / 10);
     }
+    if (kind != trouble::any) return;
+    CHECK(counts.raised > seeds / 10);
+    CHECK(counts.refused_raises > seeds / 10);
+    CHECK(counts.refused_commands > seeds / 10);
+    CHECK(counts.old_programs >= seeds / 100);
+    CHECK(counts.forwarded_changes > seeds / 10);
+    CHECK(counts.removals_learned > seeds / 10);
 }
 
 template <class Machine>

@@ -13,8 +13,10 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>
+#include <coterie/core/nothing.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/node.hpp>
@@ -80,6 +82,24 @@ public:
     template <class Condition>
     void wait_until(Condition condition) {
         REQUIRE(world.run_until(std::move(condition), std::chrono::seconds(60)));
+    }
+    /// Makes a call by `make(callback)`, and returns its result.
+    template <class Result, class Make>
+    Result result_of(Make make) {
+        std::vector<Result> results;
+        make([&](Result result) { results.push_back(std::move(result)); });
+        wait_until([&] { return !results.empty(); });
+        return results.front();
+    }
+    [[nodiscard]] sim::host& host_of(const std::string& name) {
+        return *world.program<sim::host>(id_of(name));
+    }
+    /// Returns why a node is not ready within a time, or an empty text.
+    std::string why_not_ready(const std::string& name,
+                              std::chrono::milliseconds limit = std::chrono::seconds(5)) {
+        const auto ready = result_of<call_result<void, nothing>>(
+            [&](auto done) { host_of(name).wait_until_ready(limit, done); });
+        return ready.has_value() ? "" : ready.error().reason;
     }
     /// Waits until some more writes are acknowledged.
     void wait_for_writes(std::size_t count = 20) {

@@ -112,8 +112,9 @@ private:
         using machine = decltype(r.machine_);
         this->wants_changes = r.is_on_disk();
         this->is_state_replaced = false;
-        head_ = encode_backup_head({r.is_on_disk(), backup_label_of<machine>()});
-        end_ = {r.raft_.applied(), r.raft_.cluster_id()};
+        end_ = {r.raft_.applied(), r.raft_.cluster_id(), r.raft_.members().version};
+        head_ = encode_backup_head(
+            {r.is_on_disk(), backup_label_of<machine>(), end_.cluster_version != 0});
         most_waiting_ =
             std::max(r.options_.raft.max_catch_up_bytes, r.options_.raft.max_uncommitted_bytes);
         if constexpr (encodable<machine>)
@@ -132,6 +133,9 @@ private:
 
     void scan(R& r, steady_time now) {
         if (this->is_state_replaced) return fail(backup_errc::interrupted);
+        // The head has left already, and a program of its version could not read the later rows.
+        if (r.raft_.members().version != end_.cluster_version)
+            return fail(backup_errc::interrupted);
         if (waiting() >= most_part_bytes) return;
         if (now >= step_at_) {
             step_at_ = saturating_add(now, this->step_interval);

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/raft_notice.hpp>
 #include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/consensus/entry_run.hpp>
@@ -37,6 +38,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 namespace detail {
 class disk_state;
 class snapshot_check;
+class version_survey;
+struct version_gate;
 }  // namespace detail
 
 /// A command of a log: a value with a codec.
@@ -103,6 +106,9 @@ public:
     /// Returns the id that the cluster has drawn at its founding; 0 if this node knows none yet. A cluster that ec43dc4
     /// has founded draws one once all of its members run a later version.
     [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
+    /// Returns whether this node has learned that it was removed. It then starts no election, and refuses calls with
+    /// `removed`, until it has the entry that adds it again. After a restart it learns that anew.
+    [[nodiscard]] bool is_removed() const noexcept { return removal_.has_value(); }
     /// Returns counters and state for an operator.
     [[nodiscard]] raft_status status() const {
         raft_status s = raft_state::status(log_.first(), last_index());
@@ -234,8 +240,10 @@ public:
     }
     /// Lets the entries in flight commit, and hands the leadership to a voter that responds. See `stop_progress`.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
-    /// Fails the leave of a voter. The log decides, because no leader tells a removed node what is committed.
-    [[nodiscard]] bool is_still_member() const { return latest_members().counts(identity_.name); }
+    /// Fails the leave of a voter. The log counts too, because a leader of 0.3.0 does not tell a node of its removal.
+    [[nodiscard]] bool is_still_member() const {
+        return !is_removed() && latest_members().counts(identity_.name);
+    }
     /// Returns an empty text if this node is a member that has applied all that was committed at `since`, or else the cause.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// See `member_protocol`.
@@ -247,6 +255,12 @@ public:
 private:
     friend detail::disk_state;
     friend detail::snapshot_check;
+    friend detail::change_call;
+    friend detail::change_proposal;
+    friend detail::version_gate;
+    friend detail::version_survey;
+    using notice = detail::raft_notice;
+    using notice_kind = detail::notice_kind;
     using transfer_failure = detail::transfer_failure;
 
     // A protocol that is built on this one checks its commands once, and not each time that it sends them.
@@ -430,6 +444,11 @@ private:
     void end_read(std::uint64_t number, raft_event::kind how, output& out);
     void release_reads(output& out);
     void fail_reads(output& out);
+    // Once nothing is applied any more, the reads that wait only for that must fail too.
+    void fail_all_reads(output& out) {
+        for (waiting_read& r : reads_) r.is_confirmed = false;
+        fail_reads(out);
+    }
     void expire_reads(steady_time now, output& out);
     result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
     void ask_leader(steady_time now, output& out);
@@ -453,6 +472,7 @@ private:
     [[nodiscard]] const configuration& counted_members() const noexcept;
     void use_members(steady_time now) {
         raft_state::use_members(counted_members(), last_index(), now);
+        if (removal_.has_value() && is_member_after(*removal_)) removal_.reset();
     }
     void lead_members(steady_time now, output& out);
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
@@ -464,6 +484,26 @@ private:
     [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
     [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
+
+    // Notices.
+    [[nodiscard]] notice make_notice(notice_kind kind, std::uint64_t number = 0) const;
+    void send_notice(const std::string& to, const notice& n, output& out);
+    result<void> take_notice(const std::string& from, const message& m, steady_time now,
+                             output& out);
+    void inquire(const std::string& node, steady_time now, output& out);
+    void take_report(std::size_t peer, std::uint64_t term, const notice& n, steady_time now);
+    void tell_version(std::size_t peer, steady_time now, output& out);
+    void tell_if_removed(const std::string& node, steady_time now, output& out);
+    void take_removal(const notice& n, steady_time now, output& out);
+    [[nodiscard]] bool is_member_after(const notice& removal) const noexcept;
+    result<std::uint64_t> begin_change(const notice& request, steady_time now, output& out);
+    void take_change_request(const std::string& from, const notice& request, steady_time now,
+                             output& out);
+
+    // Priorities.
+    void offer_to_lead(steady_time now, output& out);
+    void watch_leader(steady_time now);
+    void take_offer(std::size_t peer, const notice& n, steady_time now, output& out);
 
     // Snapshots.
     [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const {

@@ -20,6 +20,7 @@
 #include <coterie/consensus/detail/client_calls.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
+#include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/detail/replica_digest.hpp>
 #include <coterie/consensus/detail/replica_task.hpp>
 #include <coterie/consensus/detail/snapshot_check.hpp>
@@ -65,6 +66,9 @@ concept applies_commands =
 ///
 /// A state whose copies are cheap may have `static constexpr bool copies_on_write = true` and `std::size_t encoded_size()
 /// const`, which estimates its encoding quickly. A large snapshot is then encoded from a copy, on another thread.
+///
+/// For rolling upgrades it may have `static constexpr std::uint32_t machine_version`, and with it `static std::uint32_t
+/// required_version(const command&)`. Unless it has both, all versions are 0. See docs/rolling-upgrades.md.
 template <class M>
 concept state_machine = std::copyable<M> && encodable<M> && detail::applies_commands<M>;
 
@@ -131,6 +135,8 @@ enum class replicated_event_kind : std::uint8_t {
     storage_stalled,  ///< the store has taken no entry for ten election timeouts; a leader hands over
     backup_ready,  ///< the backup `number` has its next part, or has failed: call `take_backup_part`
     verified,      ///< the comparison `number` has ended: call `take_verification`
+    removed,       ///< this node is no member any more, unless it is added again
+    old_program,  ///< this node is too old for its cluster, and has stopped; see `storage_problem()`
 };
 
 /// An event of a replicated state: `if (e.what == e.answered)`.
@@ -163,6 +169,7 @@ private:
             case raft_event::kind::other_cluster: return kind::other_cluster;
             case raft_event::kind::log_reverted: return kind::log_reverted;
             case raft_event::kind::snapshot_failed: return kind::snapshot_failed;
+            case raft_event::kind::removed: return kind::removed;
             default: return kind::leader_changed;
         }
     }
@@ -225,15 +232,17 @@ public:
     /// Returns the log, with its members and its leader.
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
-    /// Returns why this node takes no part any more, if so: storage_failed, unreadable, or node_stopped after an exception.
+    /// Returns why this node takes no part any more, if so: storage_failed, unreadable, old_program, or node_stopped
+    /// after an exception.
     [[nodiscard]] std::optional<raft_errc> stopped_by() const noexcept { return stopped_by_; }
     /// Returns false if an exception, as of `apply`, has left the state unknown. The host stops then.
     [[nodiscard]] bool is_intact() const noexcept {
         // Comparing the optional itself would keep adapt/error_code.hpp from being included after this header.
         return !stopped_by_.has_value() || *stopped_by_ != raft_errc::node_stopped;
     }
-    /// Returns why the store of a `stored_machine` cannot be used, or an empty string. `host::add` returns it as an error.
+    /// Returns why this program cannot use the log or the store, or an empty string. `host::add` returns it as an error.
     [[nodiscard]] std::string storage_problem() {
+        if (std::string why = detail::version_gate::problem(raft_); !why.empty()) return why;
         if constexpr (is_stored)
             if (is_on_disk()) return disk_.problem(*this);
         return {};
@@ -247,7 +256,8 @@ public:
     ///
     /// Errors: busy if `max_under_way` commands have no answer, or if `max_uncommitted_bytes` of them wait here or at
     /// the leader; too_large if a command is above its limit, or if the commands of one call are too large together;
-    /// unreadable if its codec does not decode a command, or the stored state; state_too_large; storage_failed.
+    /// unreadable if its codec does not decode a command, or the stored state; state_too_large; storage_failed;
+    /// needs_version; old_program; removed.
     result<std::uint64_t> submit(const typename Machine::command& c, steady_time now, output& out) {
         return submit(std::span(&c, 1), now, out);
     }
@@ -325,6 +335,8 @@ public:
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
     void restore(persist_token token, const snapshot& s);
     void replay(persist_token token, const record& r) { raft_.replay(token, r); }
+    /// Returns why a stored record does not decode, if the cause is a later version of the machine.
+    [[nodiscard]] std::string explain_undecodable(reader& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
     void met(const std::string& peer, steady_time now, output& out) {
@@ -370,8 +382,10 @@ private:
                                              [this] { stopped_by_ = raft_errc::node_stopped; });
     }
     void settle(steady_time now, output& out) {
+        if (!stopped_by_ && detail::version_gate::is_too_old(raft_)) stop_as_too_old(now, out);
         if (!stopped_by_) stop_on_exception([&] { settle_running(now, out); });
     }
+    void stop_as_too_old(steady_time now, output& out);
     void settle_running(steady_time now, output& out);
     [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
@@ -385,6 +399,9 @@ private:
     void forget(request& r);
     [[nodiscard]] request* find(std::uint64_t number) noexcept;
     void finish(std::uint64_t number, const answer* a, output& out);
+    void lose_requests(output& out) {
+        while (begin_ < requests_.size()) finish(first_, nullptr, out);
+    }
     void finish_known(output& out);
     void open_session(steady_time now, output& out);
     void wait_for_answers(steady_time now) noexcept;

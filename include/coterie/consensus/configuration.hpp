@@ -136,6 +136,8 @@ struct configuration {
     /// Quorums that commit an entry. Empty: a majority.
     std::string commit_rule{};
     // NOLINTEND(readability-redundant-member-init)
+    /// The version of the state machine that each member must support. See `replicated_calls::raise_version`.
+    std::uint32_t version = 0;
 
     /// Returns whether two sets of voters must agree.
     [[nodiscard]] bool is_joint() const noexcept { return !outgoing.empty(); }
@@ -158,7 +160,7 @@ struct configuration {
     /// if a joint state has a rule; invalid_rule to rule_too_complex.
     [[nodiscard]] expected<void, configuration_errc> validate() const;
 
-    /// Appends "voters=(b c d)&&(a b c) learners=(e) learners_next=(a) autoleave", and the rules if there are any.
+    /// Appends "voters=(b c d)&&(a b c) learners=(e) learners_next=(a) autoleave", and any rules and version.
     template <class Out>
     void append_to(Out& out) const;
 
@@ -436,6 +438,7 @@ void configuration::append_to(Out& out) const {
     if (auto_leave) out.append(" autoleave");
     if (!election_rule.empty()) append_names(" elections=(", {election_rule});
     if (!commit_rule.empty()) append_names(" commits=(", {commit_rule});
+    if (version != 0) out.append(" version=" + std::to_string(version));
 }
 
 #if COTERIE_DETAIL_DEFINITIONS
@@ -574,6 +577,10 @@ struct coterie::codec<coterie::consensus::configuration> {
     static expected<configuration, decode_error> decode(reader& r);
 
 private:
+    // Releases up to 0.3.0 read the flags as a bool, so they refuse a configuration with a version.
+    static constexpr unsigned auto_leave_flag = 1;
+    static constexpr unsigned version_flag = 2;
+
     static std::size_t count(reader& r) {
         const std::size_t size = r.count();
         if (size > consensus::max_members) (void)r.fail(decode_errc::invalid_value);
@@ -599,7 +606,9 @@ COTERIE_DETAIL_DECL void coterie::codec<coterie::consensus::configuration>::enco
         w.string(disk.node);
         w.fixed(disk.number);
     }
-    w.boolean(c.auto_leave);
+    w.fixed(static_cast<std::uint8_t>((c.auto_leave ? auto_leave_flag : 0) |
+                                      (c.version != 0 ? version_flag : 0)));
+    if (c.version != 0) w.fixed(c.version);
     w.string(c.election_rule);
     w.string(c.commit_rule);
 }
@@ -614,7 +623,11 @@ COTERIE_DETAIL_DECL auto coterie::codec<coterie::consensus::configuration>::deco
         std::string node = text(r, consensus::max_name);
         c.disks.push_back({std::move(node), r.fixed<std::uint64_t>()});
     }
-    c.auto_leave = r.boolean();
+    const unsigned flags = r.fixed<std::uint8_t>();
+    c.auto_leave = (flags & auto_leave_flag) != 0;
+    if ((flags & version_flag) != 0) c.version = r.fixed<std::uint32_t>();
+    if ((flags & ~auto_leave_flag) != (c.version != 0 ? version_flag : 0))
+        return r.fail(decode_errc::invalid_value);
     c.election_rule = text(r, consensus::max_rule);
     c.commit_rule = text(r, consensus::max_rule);
     if (r.ok() && !c.validate().has_value()) return r.fail(decode_errc::invalid_value);

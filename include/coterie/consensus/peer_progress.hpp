@@ -75,6 +75,29 @@ private:
     std::size_t bytes_ = 0;
 };
 
+namespace detail {
+
+/// The response of a member to this node's latest inquiry.
+struct member_report {
+    steady_time asked_at = steady_time::min();
+    std::uint64_t term = 0;
+    std::uint64_t ticket = 0;
+    std::uint32_t machine_version = 0;
+    std::uint32_t cluster_version = 0;
+};
+
+/// What a leader knows of a follower that offers to lead.
+struct leadership_offer {
+    std::uint32_t priority = 0;
+    std::uint64_t start = 0;  // of the follower's process
+    steady_time heard_at = steady_time::min();
+    std::uint64_t target = 0;  // the commit index at `target_at`
+    steady_time target_at = steady_time::min();
+    steady_time due_at = steady_time::max();  // when its probation ends
+};
+
+}  // namespace detail
+
 /// The state of a follower, as its leader sees it.
 struct peer_progress {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
@@ -109,6 +132,9 @@ struct peer_progress {
     detail::transfer_window transfer{};  ///< the parts of a snapshot in flight
     detail::transfer_backoff backoff{};  ///< the wait after a snapshot that has failed
     std::uint64_t rows_received = 0;     ///< bytes of a state on disk that it has acknowledged
+    detail::member_report report{};      ///< what it has said of itself
+    detail::leadership_offer offer{};    ///< whether it should lead
+    std::uint64_t short_terms = 0;       ///< its terms and handovers since it has last led for long
     // NOLINTEND(readability-redundant-member-init)
 
     /// Sends one message at a time from now on.

@@ -22,7 +22,9 @@
 #include <coterie/consensus/impl/raft/lifecycle.hpp>       // IWYU pragma: export
 #include <coterie/consensus/impl/raft/members.hpp>         // IWYU pragma: export
 #include <coterie/consensus/impl/raft/messages.hpp>        // IWYU pragma: export
+#include <coterie/consensus/impl/raft/notices.hpp>         // IWYU pragma: export
 #include <coterie/consensus/impl/raft/persistence.hpp>     // IWYU pragma: export
+#include <coterie/consensus/impl/raft/priorities.hpp>      // IWYU pragma: export
 #include <coterie/consensus/impl/raft/reads.hpp>           // IWYU pragma: export
 #include <coterie/consensus/impl/raft/replication.hpp>     // IWYU pragma: export
 #include <coterie/consensus/impl/raft/roles.hpp>           // IWYU pragma: export

@@ -12,21 +12,35 @@
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/leader_calls.hpp>
+#include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
-/// The calls that `raft` and `replicated` have on a host. Make them on the leader.
+/// The calls that `raft` and `replicated` have on a host.
 ///
 /// `token` is a callback, or on a handle any Asio completion token. It gets a `call_result` whose cause is a `raft_errc`.
 template <class Front>
 class raft_calls : public coterie::detail::call_front<Front> {
 public:
+    /// The result is this node's `raft_status`.
+    template <class Token>
+    auto status(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::status_call<raft_status>(), timeout,
+                               std::forward<Token>(token));
+    }
+    /// The result is the name of the node that this one takes for the leader. It waits for one. Causes: removed.
+    template <class Token>
+    auto leader(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::leader_name_call(), timeout, std::forward<Token>(token));
+    }
+
     /// Changes the members, after any change or transfer that is in progress. The result is the new `configuration`. It
     /// comes when the change is committed, joint consensus has ended, and each new voter has caught up and counts.
     ///
-    /// Causes: not_leader, bad_change, no_quorum.
+    /// Any member may call it. Causes: bad_change; no_quorum; removed; not_leader or lost if the leader has changed
+    /// meanwhile; not_leader also if this node is no member yet, or follows a leader of 0.3.0 or earlier.
     template <class Token>
     auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
                         Token&& token) const {
@@ -42,7 +56,7 @@ public:
 
     /// Hands the leadership to another voter. The result has no value, and comes when that node leads.
     ///
-    /// Causes: not_leader, unknown_member, transfer_failed.
+    /// Call it on the leader. Causes: not_leader, unknown_member, transfer_failed.
     template <class Token>
     auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
         return this->make_call(detail::transfer_call(std::move(node)), timeout,

@@ -86,6 +86,15 @@ enum class raft_errc : std::uint8_t {
     node_stopped,
     /// The chosen node has not become the leader within an election timeout. To do: check that it runs, and try again.
     transfer_failed,
+    // Of an application too.
+    /// This node was removed from its cluster. To do: ask a member, and stop this node or add it again.
+    removed,
+    /// The command needs a higher version than the cluster has. To do: upgrade all members, and call `raise_version`.
+    needs_version,
+    /// The state machine of a member is below the requested version. To do: upgrade or remove that member.
+    old_member,
+    /// The state machine of this node is below the cluster's version, so the node has stopped. To do: upgrade it.
+    old_program,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -113,6 +122,10 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::storage_failed: return "the state store has failed";
         case raft_errc::node_stopped: return "this node has stopped";
         case raft_errc::transfer_failed: return "the leadership transfer has failed";
+        case raft_errc::removed: return "this node was removed from its cluster";
+        case raft_errc::needs_version: return "the command needs a higher cluster version";
+        case raft_errc::old_member: return "a member does not support this version";
+        case raft_errc::old_program: return "this program is too old for its cluster";
     }
     return "unknown raft error";
 }
@@ -133,6 +146,7 @@ struct raft_event {
         other_cluster,  ///< `node` belongs to another cluster, and is refused; repeats while it sends
         log_reverted,  ///< `node` has lost entries; a follower gets them again, and a leader is refused
         snapshot_failed,  ///< no snapshot brings `node` up to date; the leader retries with backoff
+        removed,          ///< this node is no member any more, unless it is added again
     };
     using enum kind;
 
@@ -156,6 +170,14 @@ struct follower_status {
     std::uint64_t snapshot_received = 0;
     /// The size of that snapshot; 0 for a state on disk, whose size is not known in advance.
     std::uint64_t snapshot_size = 0;
+};
+
+/// What a member has said of its versions. Both are 0 unless it has responded.
+struct member_version {
+    std::string node;
+    bool has_responded = false;         ///< false: it is down, or runs coterie 0.3.0 or earlier
+    std::uint32_t machine_version = 0;  ///< the highest version that its program supports
+    std::uint32_t cluster_version = 0;  ///< the version that it has applied
 };
 
 /// Counters and state of `raft`, for an operator.
@@ -188,6 +210,9 @@ struct raft_status {
     /// The voters that have not responded to the first election of a new or restored cluster, which needs all of them.
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::string> awaited{};
+    bool is_removed = false;
+    std::uint32_t machine_version = 0;  ///< the highest version that this program supports
+    std::uint32_t cluster_version = 0;  ///< the version that this node has applied
 
     /// Appends name=value for each field, and the lag of each follower. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const;
@@ -231,6 +256,10 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
     std::string names;
     for (const std::string& name : awaited) names += (names.empty() ? "" : " ") + name;
     if (!names.empty()) append_field(out, "awaited", names);
+    if (is_removed) append_field(out, "is_removed", is_removed);
+    if (machine_version == 0) return;
+    append_field(out, "machine_version", machine_version);
+    append_field(out, "cluster_version", cluster_version);
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS

@@ -37,6 +37,7 @@ enum class raft_kind : std::uint8_t {
     read,              ///< a follower asks to read
     read_answer,       ///< the index that the follower must apply before it reads
     proposal,          ///< commands for the leader, as entries without an index
+    notice,  ///< news of versions, priorities and members, which Raft itself does not need
 };
 
 /// Returns whether leaders and candidates send this kind of message.
@@ -69,6 +70,7 @@ enum class raft_kind : std::uint8_t {
         case raft_kind::read: return "read";
         case raft_kind::read_answer: return "read answer";
         case raft_kind::proposal: return "proposal";
+        case raft_kind::notice: return "notice";
     }
     return "unknown message";
 }
@@ -99,7 +101,7 @@ struct raft_message {
     std::uint64_t sum = 0;   ///< a hash of the whole snapshot
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     entry_run<Command> entries{};
-    std::vector<std::byte> part{};  ///< a part of a snapshot
+    std::vector<std::byte> part{};  ///< a part of a snapshot, or a notice
     // NOLINTEND(readability-redundant-member-init)
     std::uint64_t cluster_id = 0;  ///< the id that the sender's cluster has drawn; 0: none yet
     /// In the answer to a heartbeat with a `cluster_id`: for how long the sender elects no other leader.
@@ -202,13 +204,38 @@ void decode_ballot(reader& r, Stored& x) {
     x.promise = read_promise(r);
 }
 
+/// Returns the highest version of a state machine that these entries name.
+template <class Command>
+[[nodiscard]] std::uint32_t machine_version_in(const entry_run<Command>& entries) noexcept {
+    std::uint32_t version = 0;
+    for (const entry_mark& mark : entries.marks())
+        version = std::max(version, mark.members.version);
+    return version;
+}
+
+// Version 3 adds notices and the version of a configuration. Only values that have one of them are written in it.
+template <class Command>
+[[nodiscard]] bool needs_version_3(const raft_message<Command>& m) noexcept {
+    return m.kind == raft_kind::notice || machine_version_in(m.entries) != 0;
+}
+template <class Command>
+[[nodiscard]] bool needs_version_3(const raft_record<Command>& r) noexcept {
+    return machine_version_in(r.entries) != 0;
+}
+[[nodiscard]] inline bool needs_version_3(const raft_snapshot& s) noexcept {
+    return s.members.version != 0;
+}
+
 /// The `versioned_codec` of a message, a record or a snapshot.
 template <class T>
 struct raft_versions {
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
-    static std::uint8_t version_of(const T& x) noexcept { return x.cluster_id == 0 ? 1 : 2; }
+    static std::uint8_t version_of(const T& x) noexcept {
+        if (needs_version_3(x)) return 3;
+        return x.cluster_id == 0 ? 1 : 2;
+    }
     static void encode(writer& w, const T& x, std::uint8_t /*version*/) { codec<T>::encode(w, x); }
     static expected<T, decode_error> decode(reader& r, std::uint8_t /*version*/) {
         return codec<T>::decode(r);
@@ -229,7 +256,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     static void encode(writer& w, const message& m) {
         encode_head(w, m);
         if (has_entries(m)) entries_codec::encode_body(w, m.entries);
-        if (m.kind == kind::snapshot) w.bytes(m.part);
+        if (has_part(m)) w.bytes(m.part);
     }
     static expected<message, decode_error> decode(reader& r) {
         message m;
@@ -241,7 +268,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         consensus::detail::read_cursor in(r);
         const unsigned first = in.fixed<std::uint8_t>();
         const unsigned head = first & ~consensus::detail::version_2_kind;
-        if (head >> 1 > static_cast<unsigned>(kind::proposal))
+        if (head >> 1 > static_cast<unsigned>(kind::notice))
             return in.fail(decode_errc::invalid_value);
         m.clear();
         m.kind = static_cast<kind>(head >> 1);
@@ -256,7 +283,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
             return entries_codec::decode_commands(r, m.entries,
                                                   entries_codec::decode_head(in, m.entries));
         in.finish();
-        if (m.kind == kind::snapshot) decode_part(r, m);
+        if (has_part(m)) decode_part(r, m);
     }
 
 private:
@@ -284,6 +311,9 @@ private:
     static bool has_promise(const message& m) noexcept {
         return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
     }
+    static bool has_part(const message& m) noexcept {
+        return m.kind == kind::snapshot || m.kind == kind::notice;
+    }
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::proposal;
     }
@@ -298,7 +328,8 @@ private:
                 break;
             case kind::pre_vote_answer:
             case kind::vote_answer: use(m.number); break;
-            case kind::proposal: break;
+            case kind::proposal:
+            case kind::notice: break;
             case kind::append:
                 use(m.index);
                 use(m.log_term);
@@ -360,6 +391,15 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
             (void)r.fail(decode_errc::out_of_range);
         codec<coterie::consensus::entry_run<Command>>::decode_into(r, x.entries);
         return r.result(std::move(x));
+    }
+    /// Returns the highest version of a state machine that a record names, also if its commands do not decode.
+    static std::uint32_t decode_machine_version(reader& r) {
+        record x;
+        consensus::detail::decode_ballot(r, x);
+        x.commit = r.varint();
+        consensus::detail::read_cursor in(r);
+        (void)codec<coterie::consensus::entry_run<Command>>::decode_head(in, x.entries);
+        return consensus::detail::machine_version_in(x.entries);
     }
 };
 

@@ -95,6 +95,9 @@ struct raft_options {
     /// larger, its size counts. With a state on disk they are kept for any follower that is behind.
     std::size_t max_catch_up_bytes = std::size_t{64} << 20;
 
+    /// A leader hands over to a voter with a higher priority than its own, once that voter has kept up for a while.
+    std::uint32_t priority = 0;
+
     /// Returns the name of the first option that makes no sense and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_NO_LIMIT(election_timeout, "nodes store it as a promise not to vote");

@@ -12,11 +12,15 @@
 #include <utility>
 
 #include <coterie/consensus/detail/client_calls.hpp>
+#include <coterie/consensus/detail/leader_calls.hpp>
+#include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/raft_calls.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+struct replicated_status;
 
 /// The calls that `replicated<Machine>` has on a host.
 ///
@@ -25,6 +29,26 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 template <class Front, class Machine>
 class replicated_calls : public raft_calls<Front> {
 public:
+    /// The result is this node's `replicated_status`, also if the protocol has stopped.
+    template <class Token, class Status = replicated_status>
+    auto status(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::status_call<Status>(), timeout, std::forward<Token>(token));
+    }
+
+    /// Asks all members for their versions. The result has a `member_version` for each. It waits for an election timeout
+    /// if one is silent. Causes: removed; unknown_member if this node knows no cluster yet.
+    template <class Token>
+    auto member_versions(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::versions_call(), timeout, std::forward<Token>(token));
+    }
+    /// Raises the cluster's version to at least `version`, from any member. Then no member can be rolled back below it.
+    ///
+    /// It waits until all members have reported their versions. Causes: old_member; those of `change_members`.
+    template <class Token>
+    auto raise_version(std::uint32_t version, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::raise_call(version), timeout, std::forward<Token>(token));
+    }
+
     /// Has a command applied once, on all nodes. The result is what `apply` has returned. After a timeout or a
     /// cancellation, this node does not send the command again.
     ///

@@ -25,6 +25,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/backup_format.hpp>
 #include <coterie/consensus/detail/disk_state.hpp>
+#include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
@@ -49,7 +50,8 @@ struct backup_summary {
     std::uint64_t index = 0;       ///< the last entry that it contains
     std::uint64_t cluster_id = 0;  ///< of the cluster that it was taken from
     std::uint64_t bytes = 0;
-    bool has_rows = false;  ///< whether it is of a state on disk
+    bool has_rows = false;              ///< whether it is of a state on disk
+    std::uint32_t cluster_version = 0;  ///< which the restored cluster has too
 };
 
 /// Reads a backup to its end, and checks that it is whole and that `Machine` can load it.
@@ -118,11 +120,16 @@ public:
         if (!end.has_value()) return unexpected(end.error());
         if (end->index == 0 || end->index > max_index / 2)
             return refusal(backup_errc::damaged, "invalid index");
+        if (end->cluster_version > machine_version_of<Machine>())
+            return refusal(
+                backup_errc::unsupported_version,
+                "expected machine_version " + std::to_string(end->cluster_version) + " or later");
         if (!head->has_rows && !is_encoding_of<Loaded>(std::span(state).subspan(state_at)))
             return refusal(backup_errc::other_machine, "the codec does not decode the state");
-        return content{{end->index, end->cluster_id, in.size(), head->has_rows},
-                       in.fingerprint(),
-                       std::move(state)};
+        return content{
+            {end->index, end->cluster_id, in.size(), head->has_rows, end->cluster_version},
+            in.fingerprint(),
+            std::move(state)};
     }
 
     template <class Machine, class TakeRows>
@@ -152,6 +159,7 @@ public:
         const std::uint64_t term = 1 + (from.fingerprint >> 8);
         const std::uint64_t start =
             coterie::detail::start_number(identity.name, identity.boot, steady_time());
+        members.version = from.summary.cluster_version;
         return {.disk = rng(start, "restore", term)() | 1,
                 .term = term,
                 .vote = {},

@@ -164,6 +164,8 @@ private:
             log_limited(level::error, &p, "member ", node, "it has lost durable entries");
         else if (kind == Kind::other_cluster)
             log_limited(level::warning, &p, "node ", node, "it belongs to another cluster");
+        else if (kind == Kind::removed)
+            log(level::warning, &p, describe(consensus::raft_errc::removed));
         else if (kind == Kind::majority_forced)
             log_forced(p);
         else if (kind == Kind::snapshot_failed)
@@ -174,6 +176,8 @@ private:
                 log(level::error, &p, describe(consensus::raft_errc::state_too_large));
             else if (kind == Kind::storage_failed)
                 log(level::error, &p, describe(consensus::raft_errc::storage_failed));
+            else if (kind == Kind::old_program)
+                log(level::error, &p, describe(consensus::raft_errc::old_program));
             else if (kind == Kind::storage_stalled)
                 log(level::error, &p, "the state store takes no entries; check its disk");
         }

@@ -27,7 +27,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 inline constexpr std::array backup_magic{std::byte{0x89}, std::byte{'C'},  std::byte{'B'},
                                          std::byte{'K'},  std::byte{'\r'}, std::byte{'\n'},
                                          std::byte{0x1A}, std::byte{'\n'}};
-inline constexpr std::uint8_t backup_version = 1;
+/// Version 2 adds the version of the cluster, and is written only with one.
+inline constexpr std::uint8_t backup_version = 2;
 /// Every version keeps this size, and the places of the version and the checksum. So damage does not look like a later version.
 inline constexpr std::size_t backup_head_bytes = 18;
 inline constexpr std::size_t largest_backup_frame = std::size_t{1} << 30;
@@ -37,10 +38,12 @@ inline constexpr std::uint32_t crc32c_residue = 0x4867'4BC7;
 struct backup_head {
     bool has_rows = false;  // Otherwise the values of the rows are the pieces of an encoding.
     std::uint32_t label = 0;
+    bool has_cluster_version = false;
 };
 struct backup_end {
     std::uint64_t index = 0;
     std::uint64_t cluster_id = 0;
+    std::uint32_t cluster_version = 0;
 };
 
 template <class Machine>
@@ -53,7 +56,7 @@ template <class Machine>
 [[nodiscard]] inline std::vector<std::byte> encode_backup_head(const backup_head& head) {
     std::vector<std::byte> bytes(backup_magic.begin(), backup_magic.end());
     writer w(bytes);
-    w.version(backup_version);
+    w.version(head.has_cluster_version ? 2 : 1);
     w.boolean(head.has_rows);
     w.fixed(head.label);
     w.fixed(crc32c(bytes));
@@ -65,6 +68,7 @@ template <class Machine>
     writer w(bytes);
     w.varint(end.index);
     w.varint(end.cluster_id);
+    if (end.cluster_version != 0) w.fixed(end.cluster_version);
     return bytes;
 }
 
@@ -93,10 +97,14 @@ public:
         if (crc32c(all.first(backup_head_bytes)) != crc32c_residue)
             return damaged("wrong checksum in the head", 0);
         reader r(all.subspan(backup_magic.size()));
-        if (const auto version = r.fixed<std::uint8_t>(); version != backup_version)
+        const auto version = r.fixed<std::uint8_t>();
+        if (version == 0 || version > backup_version)
             return unexpected(backup_error{backup_errc::unsupported_version,
                                            "version " + std::to_string(version)});
-        const backup_head head{.has_rows = r.boolean(), .label = r.fixed<std::uint32_t>()};
+        has_cluster_version_ = version == 2;
+        const backup_head head{.has_rows = r.boolean(),
+                               .label = r.fixed<std::uint32_t>(),
+                               .has_cluster_version = has_cluster_version_};
         if (!r.ok()) return damaged("invalid head", 0);
         frames_.add(0, all.subspan(backup_head_bytes));
         return head;
@@ -150,7 +158,8 @@ private:
     }
     result<backup_end> read_end(std::span<const std::byte> body, std::uint64_t offset) {
         reader r(body);
-        const backup_end end{.index = r.varint(), .cluster_id = r.varint()};
+        backup_end end{.index = r.varint(), .cluster_id = r.varint()};
+        if (has_cluster_version_) end.cluster_version = r.fixed<std::uint32_t>();
         if (!r.finish()) return damaged("invalid frame", offset);
         const std::uint64_t size = consumed() + sizeof sum_;
         while (size_ <= size) {
@@ -166,6 +175,7 @@ private:
 
     Source* source_;
     row_receiver frames_;
+    bool has_cluster_version_ = false;
     std::uint64_t size_ = 0;
     std::uint32_t sum_ = 0;
     std::uint32_t last_bytes_ = 0;  // At the end they are the checksum of all.

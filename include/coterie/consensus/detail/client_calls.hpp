@@ -34,6 +34,11 @@ public:
         if (e.what == e.answered) return typename submit_call::result(std::in_place, e.answer);
         if (const std::optional<raft_errc> why = hosted.protocol().stopped_by())
             return this->indeterminate(call_errc::stopped, *why);
+        if (hosted.protocol().log().is_removed()) {
+            const bool was_sent = e.number <= hosted.protocol().last_sent_;
+            return unexpected(
+                call_error<raft_errc>{call_errc::failed, was_sent, raft_errc::removed});
+        }
         return this->indeterminate(call_errc::failed, raft_errc::lost);
     }
 

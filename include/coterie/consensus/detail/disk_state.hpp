@@ -20,6 +20,7 @@
 #include <vector>
 
 #include <coterie/consensus/detail/command_bytes.hpp>
+#include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/detail/replica_digest.hpp>
 #include <coterie/consensus/detail/row_stream.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
@@ -278,6 +279,7 @@ std::string disk_state::problem(R& r) const {
     const auto header = decode_header<R>(store.header());
     if (!store.failure().empty()) return store.failure();
     if (!header) return "a later program has written the state store; start that one";
+    if (!r.raft_.check_version(header->members.version)) return version_gate::problem(r.raft_);
     if (header->index > 0 && header->disk != r.raft_.disk_)
         return "the state store belongs to another Raft log, or its log is missing; restore or "
                "delete both together";
@@ -474,15 +476,13 @@ template <class R>
 void disk_state::stop(R& r, typename R::output& out) {
     using event = typename R::event;
     r.stopped_by_ = raft_errc::storage_failed;
-    // Nothing is applied any more, so the reads that wait only for that must fail too.
-    for (auto& read : r.raft_.reads_) read.is_confirmed = false;
-    r.raft_.fail_reads(out);
+    r.raft_.fail_all_reads(out);
     for (auto& told : out.events) {
         event& e = told.event;
         if (e.what == event::answered) e = event(event::lost, e.number);
         if (e.what == event::readable) e.what = event::read_failed;
     }
-    while (r.begin_ < r.requests_.size()) r.finish(r.first_, nullptr, out);
+    r.lose_requests(out);
     out.events.push_back({event(event::storage_failed, r.raft_.applied())});
 }
 

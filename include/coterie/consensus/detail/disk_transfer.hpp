@@ -182,6 +182,7 @@ void disk_state::finish_copy(R& r, std::span<const std::byte> bytes) {
         ++r.unreadable_snapshots_;
         return;
     }
+    if (!raft.check_version(header->members.version)) return;
     // The log may have got there meanwhile.
     if (header->index <= raft.committed() || raft.has_arrived_state()) return;
     if (is_dirty_) commit(r);

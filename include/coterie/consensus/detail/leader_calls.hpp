@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
+#include <coterie/consensus/detail/change_proposal.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
@@ -23,14 +24,15 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 /// Returns what kind of error a refusal of Raft is.
 [[nodiscard]] constexpr call_errc call_code_of(raft_errc why) noexcept {
     if (why == raft_errc::busy) return call_errc::overloaded;
-    if (why == raft_errc::storage_failed || why == raft_errc::node_stopped)
+    if (why == raft_errc::storage_failed || why == raft_errc::node_stopped ||
+        why == raft_errc::old_program)
         return call_errc::stopped;
     return call_errc::failed;
 }
 
-/// A call that only a leader can begin. `Derived` has `poll_log(raft&, now, out)`.
+/// A call on the log. `Derived` has `poll_log(raft&, now, out)`, and `has_begun()` tells whether it may have an effect.
 template <class Derived, class Value>
-class leader_call
+class log_call
     : public coterie::detail::call_type<Value, raft_errc, coterie::detail::call_effect::writes,
                                         coterie::detail::call_series::polled> {
 public:
@@ -38,12 +40,16 @@ public:
     template <class P>
     std::optional<call_result<Value, raft_errc>> poll(P& p, steady_time now,
                                                       typename P::output& out) {
-        const auto poll_log = [&](auto& log) {
-            return static_cast<Derived&>(*this).poll_log(log, now, out);
+        const auto poll_log = [&](auto& log) -> std::optional<call_result<Value, raft_errc>> {
+            if (log.is_removed() && !derived().has_begun()) return refusal(raft_errc::removed, {});
+            auto found = static_cast<Derived&>(*this).poll_log(log, now, out);
+            if (found.has_value() || !log.is_removed()) return found;
+            return log_call::indeterminate(call_errc::failed, raft_errc::removed);
         };
         if constexpr (requires { p.stopped_by(); }) {
             if (const std::optional<raft_errc> why = p.stopped_by())
-                return unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
+                return unexpected(
+                    call_error<raft_errc>{call_errc::stopped, derived().has_begun(), why});
             return p.with_log(now, out, poll_log);
         } else {
             return poll_log(p);
@@ -52,46 +58,73 @@ public:
 
     [[nodiscard]] coterie::detail::abandoned abandon(const auto&... /*context*/) const noexcept {
         using enum coterie::detail::abandoned;
-        return has_begun() ? forgotten : never_sent;
+        return derived().has_begun() ? forgotten : never_sent;
     }
 
 private:
     friend Derived;
-    leader_call() = default;
+    log_call() = default;
 
-    [[nodiscard]] bool has_begun() const noexcept { return term_ != 0; }
+    [[nodiscard]] const Derived& derived() const noexcept {
+        return static_cast<const Derived&>(*this);
+    }
     /// Returns a refusal. It names the leader, so that the caller knows where to go.
     [[nodiscard]] static auto refusal(raft_errc why, const std::string& leader) {
         const bool names_leader = why == raft_errc::not_leader && !leader.empty();
-        return leader_call::not_applied(call_code_of(why), why,
-                                        names_leader ? leader + " leads" : "");
+        return log_call::not_applied(call_code_of(why), why, names_leader ? leader + " leads" : "");
     }
-
-    std::uint64_t term_ = 0;  // in which the leader has begun the call
 };
 
-class change_call : public leader_call<change_call, configuration> {
+template <class Status>
+struct status_call
+    : coterie::detail::call_type<Status, raft_errc, coterie::detail::call_effect::none,
+                                 coterie::detail::call_series::polled> {
+    static std::optional<call_result<Status, raft_errc>> poll(const auto& p,
+                                                              const auto&... /*context*/) {
+        return p.status();
+    }
+};
+
+class leader_name_call : public log_call<leader_name_call, std::string> {
 public:
-    explicit change_call(std::vector<member_change> changes) : changes_(std::move(changes)) {}
+    leader_name_call() = default;
+
+    [[nodiscard]] static bool has_begun() noexcept { return false; }
+    [[nodiscard]] static std::string awaited() { return "no leader is known"; }
+
+    static std::optional<result> poll_log(const auto& raft, const auto&... /*context*/) {
+        if (raft.leader().empty()) return {};
+        return raft.leader();
+    }
+};
+
+class change_call : public log_call<change_call, configuration> {
+public:
+    explicit change_call(std::vector<member_change> changes, std::uint32_t raised_version = 0)
+        : proposal_(std::move(changes), raised_version) {}
+
+    [[nodiscard]] bool has_begun() const noexcept { return proposal_.has_begun(); }
 
     template <class Raft>
     std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
-        if (!has_begun()) {
-            const auto index = raft.change_members(changes_, change_path::shortest, now, out);
-            if (!index.has_value()) {
-                const raft_errc why = index.error();
-                if (why == raft_errc::change_pending || why == raft_errc::handing_over) return {};
-                return refusal(why, raft.leader());
-            }
-            index_ = *index;
-            before_ = raft.members();
-            term_ = raft.term();
+        // A node that has removed itself may never get the entry.
+        if (raft.removal_.has_value()) {
+            if (is_in_effect(raft.removal_->members)) return raft.removal_->members;
+            return {};
+        }
+        if (index_ == 0) {
+            const std::optional<change_proposal::outcome> index = proposal_.poll(raft, now, out);
+            if (!index.has_value()) return {};
+            if (!index->has_value() && has_begun())
+                return indeterminate(call_errc::failed, raft_errc::lost, "the leader has changed");
+            if (!index->has_value()) return refusal(index->error(), raft.leader());
+            index_ = **index;
         }
         // An entry of another term that is committed at this index, or a later term before it, has replaced the change. The
         // term is 0 if a snapshot has the entry; then only the members tell.
         const bool is_applied = raft.applied() >= index_;
         const std::uint64_t term = raft.term_of(std::min(raft.applied(), index_));
-        if (term > term_ || (is_applied && term != 0 && term != term_))
+        if (term > proposal_.term() || (is_applied && term != 0 && term != proposal_.term()))
             return refusal(raft_errc::not_leader, raft.leader());
         if (is_applied && is_in_effect(raft.members())) return raft.members();
         return {};
@@ -107,25 +140,26 @@ private:
         // a new disk before the next poll.
         if (has_rule(members) && members.is_voter(c.node))
             return !members.counts(c.node) ||
-                   disk_number(members, c.node) != disk_number(before_, c.node);
+                   disk_number(members, c.node) != disk_number(proposal_.before(), c.node);
         return !members.contains(c.node);
     }
 
-    std::vector<member_change> changes_;
-    configuration before_;
+    change_proposal proposal_;
     std::uint64_t index_ = 0;  // of the entry that begins the change
 };
 
-class transfer_call : public leader_call<transfer_call, void> {
+class transfer_call : public log_call<transfer_call, void> {
 public:
     explicit transfer_call(std::string successor) : successor_(std::move(successor)) {}
+
+    [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
     template <class Raft>
     std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
         if (!has_begun()) {
             if (const auto begun = raft.transfer_to(successor_, now, out); !begun.has_value())
                 return refusal(begun.error(), raft.leader());
-            term_ = raft.term();
+            has_begun_ = true;
         }
         if (raft.leader() == successor_) return result();
         if (raft.leader().empty() || raft.successor() == successor_) return {};
@@ -136,15 +170,17 @@ public:
 
 private:
     std::string successor_;
+    bool has_begun_ = false;
 };
 
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL bool change_call::is_in_effect(const configuration& members) const {
     if (members.is_joint()) return false;
-    for (auto c = changes_.begin(); c != changes_.end(); ++c) {
+    const std::vector<member_change>& changes = proposal_.changes();
+    for (auto c = changes.begin(); c != changes.end(); ++c) {
         const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
-        const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
+        const bool is_overridden = std::any_of(c + 1, changes.end(), is_of_same_node);
         if (!is_overridden && !has_role(members, *c)) return false;
     }
     return true;

@@ -4,16 +4,20 @@
 // The state of a `basic_raft` beside its log, and the rules that need no more than that. None of it depends on the type
 // of the commands, so it is compiled once. The functions are defined in impl/raft/, by topic.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
 #include <coterie/consensus/detail/names.hpp>
+#include <coterie/consensus/detail/raft_notice.hpp>
 #include <coterie/consensus/detail/record_positions.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/quorum_config.hpp>
@@ -39,6 +43,8 @@ struct raft_state {
     // The members are sent before the state.
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
+    // A forwarded change whose responses were all lost for so many tickets ends with an unknown outcome.
+    static constexpr std::size_t most_outcomes = 256;
 
     /// A record on its way to the disk.
     using write = record_position;
@@ -87,6 +93,7 @@ struct raft_state {
     };
     /// How far a graceful stop has come.
     struct stop_state {
+        steady_time began = steady_time::min();
         std::uint64_t last_entry = 0;                    // when it began
         steady_time patient_until = steady_time::min();  // in this stage
         bool declines_to_lead = false;
@@ -118,6 +125,9 @@ struct raft_state {
     [[nodiscard]] bool is_recent(steady_time then, steady_time now) const noexcept {
         return now < saturating_add(then, 3 * options_.heartbeat_interval);
     }
+    [[nodiscard]] bool is_stopping() const noexcept {
+        return stopping_.began != steady_time::min();
+    }
     // A stop waits only while the others respond, because they may be stopping too.
     [[nodiscard]] bool expects_progress(steady_time now) const noexcept {
         return now < stopping_.patient_until &&
@@ -134,12 +144,36 @@ struct raft_state {
         }
         return nobody;
     }
+    [[nodiscard]] raft_errc why_not_leader() const noexcept {
+        return removal_.has_value() ? raft_errc::removed : raft_errc::not_leader;
+    }
     void set_members(const configuration& members);
     void use_members(const configuration& members, std::uint64_t last, steady_time now);
     [[nodiscard]] result<void> check_change() const;
     [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
     [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     [[nodiscard]] configuration members_with_disks() const;
+
+    // Notices.
+    [[nodiscard]] const member_report* report_of(std::string_view name) const noexcept {
+        const std::size_t at = find(name);
+        return at == nobody ? nullptr : &peers_[at].report;
+    }
+    /// Returns whether this node may store a configuration of this version. If not, `replicated` stops.
+    bool check_version(std::uint32_t version) noexcept {
+        needed_version_ = std::max(needed_version_, version);
+        return version <= machine_version_;
+    }
+    [[nodiscard]] const change_outcome* find_outcome(std::uint64_t term,
+                                                     std::uint64_t ticket) const noexcept {
+        for (const auto& [its_term, outcome] : outcomes_)
+            if (its_term == term && outcome.ticket == ticket) return &outcome;
+        return nullptr;
+    }
+    void keep_outcome(const change_outcome& outcome) {
+        if (outcomes_.size() == most_outcomes) outcomes_.erase(outcomes_.begin());
+        outcomes_.emplace_back(term_, outcome);
+    }
 
     // Reads.
     void add_read(std::uint64_t number, const std::string& from, steady_time now);
@@ -255,6 +289,19 @@ struct raft_state {
 
     ready_probe probe_;
     stop_state stopping_;
+
+    // Notices.
+    std::uint32_t machine_version_ = 0;
+    std::uint32_t needed_version_ = 0;  // the highest one that this node has come across
+    std::optional<raft_notice> removal_;
+    std::uint64_t next_ticket_ = 0;
+    std::uint64_t change_requests_ = 0;
+    std::vector<std::pair<std::uint64_t, change_outcome>> outcomes_;  // with their terms
+
+    // Priorities.
+    steady_time offer_at_ = steady_time::min();
+    std::uint64_t watched_term_ = 0;
+    steady_time term_lasts_at_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -53,7 +53,12 @@ std::optional<host_error> hosted<P>::recover() {
         }
     };
     const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
+        [[maybe_unused]] reader unread = r;
         const auto found = decode_version<typename P::record>(r);
+        if constexpr (requires { protocol_.explain_undecodable(unread); }) {
+            std::string why = found.has_value() ? "" : protocol_.explain_undecodable(unread);
+            if (!why.empty()) return why;
+        }
         if (!found.has_value()) return detail::refusal_of("", found.error());
         if (!r.finish()) return detail::refusal_of("", r.error());
         return detail::failure_of(

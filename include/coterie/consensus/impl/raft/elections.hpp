@@ -33,7 +33,7 @@ bool basic_raft<C, E, M>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
     return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
-           term_ < max_index && !stopping_.declines_to_lead;
+           term_ < max_index && !stopping_.declines_to_lead && !is_removed();
 }
 
 // The log of a new or restored cluster names no disks, so a voter that has lost its disk looks like one that is late.
@@ -202,7 +202,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(why_not_leader());
     const std::size_t peer = find(node);
     if (peer == nobody || peers_[peer].is_learner) return unexpected(raft_errc::unknown_member);
     if (peer == self_) return {};
@@ -237,7 +237,8 @@ COTERIE_DETAIL_DECL void detail::raft_state::begin_progress(std::size_t peer, st
          .next = next,
          .window = std::move(p.window),
          .heard_at = now,
-         .reads_version_2 = p.reads_version_2};
+         .reads_version_2 = p.reads_version_2,
+         .short_terms = p.short_terms};
     p.window.clear();
     acknowledged_[peer] = 0;
 }

@@ -52,8 +52,8 @@ void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
 // A pre-vote for an empty log in the current term wakes its receiver, and nobody grants it.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake_voters(output& out) {
-    // A node that was removed before the cluster had an id learns it from the responses, and can be added again.
-    if (self_ == nobody && cluster_id_ != 0) return;
+    // Any other node that was removed learns that from the responses, and the cluster's id if it has none.
+    if (is_removed()) return;
     for (std::size_t i = 0; i < peers_.size(); ++i)
         if (i != self_ && !peers_[i].is_learner)
             (void)send(peers_[i].name, raft_kind::pre_vote, out);

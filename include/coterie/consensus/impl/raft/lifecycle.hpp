@@ -163,7 +163,10 @@ COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
         .cluster_id = cluster_id_,
         .is_hibernating = is_hibernating_,
         .snapshot_received = arriving_.size != 0 ? arriving_.bytes.size() : rows_received_,
-        .snapshot_size = arriving_.size};
+        .snapshot_size = arriving_.size,
+        .is_removed = removal_.has_value(),
+        .machine_version = machine_version_,
+        .cluster_version = members_.version};
     members_.append_to(s.members);
     if (role_ != raft_role::leader) return s;
     // The latest moment that this node knows of.

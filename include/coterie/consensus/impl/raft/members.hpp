@@ -40,13 +40,15 @@ const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
 // The leader has applied a configuration, or several.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
+    for (const peer_progress& p : peers_) tell_if_removed(p.name, now, out);
     use_members(now);
     // A response to an earlier round may come from a disk that these members have replaced.
     for (peer_progress& p : peers_) p.match_round = round_;
     if (!members_.is_voter(identity_.name) && options_.steps_down_when_removed) {
         // So that the others need not wait for the next leader to hear that it is committed.
         for (std::size_t i = 0; i < peers_.size(); ++i) (void)send_append(i, true, now, out);
-        return follow(term_, {}, now, out);
+        follow(term_, {}, now, out);
+        return take_removal(make_notice(notice_kind::removal), now, out);
     }
     if (!successor_.empty() && !members_.is_voter(successor_)) successor_.clear();
     for (waiting_read& r : reads_)
@@ -168,7 +170,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_time now,
                                         output& out) -> result<void> {
     std::sort(voters.begin(), voters.end());
-    configuration forced{.voters = std::move(voters)};
+    configuration forced{.voters = std::move(voters), .version = latest_members().version};
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
         return unexpected(raft_errc::unknown_member);
     if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
@@ -177,6 +179,7 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     vote_ = identity_.name;
     promised_until_ = steady_time::min();
     lost_until_ = 0;
+    removal_.reset();
     if (disk_ != 0 && forced.voters.size() == 1) draw_cluster_id(now, out);
     const std::uint64_t index = log_.next();
     log_.push_members(term_, std::move(forced));
@@ -214,7 +217,7 @@ COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& me
 }
 
 COTERIE_DETAIL_DECL auto detail::raft_state::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(why_not_leader());
     if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     const bool is_pending = applied_ < pending_change_;
     if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);

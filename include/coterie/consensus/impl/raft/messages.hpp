@@ -150,8 +150,11 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m, steady_time now,
                                       output& out) -> result<void> {
+    if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
+    if (*peer == nobody && m.cluster_id == cluster_id_ && !is_from_leader(m))
+        tell_if_removed(from, now, out);
     const bool is_current = m.term >= term_;
     if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
@@ -236,6 +239,7 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
                 ++refused_proposals_;
             return {};
         }
+        case raft_kind::notice: break;
     }
     return refuse(raft_errc::contradiction);
 }

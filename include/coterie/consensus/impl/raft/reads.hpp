@@ -96,6 +96,7 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
             proving_.promise = std::min(proving_.promise, m.promise);
         judge_round(now, out);
     }
+    tell_version(peer, now, out);
     if (p.state == progress_state::snapshot) return continue_snapshot(peer, now, out);
     take_agreement(peer, m, now, out);
     if (now < p.retry_at) return;
@@ -159,6 +160,8 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
         fresh_clock_ = m.clock;
         fresh_commit_ = m.index;
     }
+    watch_leader(now);
+    offer_to_lead(now, out);
     message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
     answer.index = shared;
     if (cluster_id_ != 0) answer.promise = own_promise();
@@ -176,7 +179,7 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (leader_.empty()) return unexpected(raft_errc::not_leader);
+    if (leader_.empty() || is_removed()) return unexpected(why_not_leader());
     if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
     const std::uint64_t number = ++last_read_;
     add_read(number, {}, now);
@@ -283,7 +286,7 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
-    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(why_not_leader());
     if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
         return unexpected(raft_errc::no_lease);
     return {};
@@ -292,6 +295,7 @@ auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_time now) const
     -> result<void> {
+    if (is_removed()) return unexpected(raft_errc::removed);
     if (fresh_clock_ == 0 || applied_ < fresh_commit_) return unexpected(raft_errc::too_old);
     const nanoseconds age(static_cast<nanoseconds::rep>(clock_value(now) - fresh_clock_));
     if (age > shortened(max_age)) return unexpected(raft_errc::too_old);

@@ -65,7 +65,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
                                           steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(why_not_leader());
     if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > options_.max_uncommitted_bytes)
         return unexpected(raft_errc::busy);
@@ -77,7 +77,8 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (leader_.empty() || role_ == raft_role::leader) return unexpected(raft_errc::not_leader);
+    if (leader_.empty() || is_removed() || role_ == raft_role::leader)
+        return unexpected(why_not_leader());
     if (const result<std::size_t> good = check_commands(commands); !good.has_value())
         return unexpected(good.error());
     const bool has_one = !out.messages.empty() && out.messages.back().to == leader_ &&
@@ -351,6 +352,8 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         ++begin;
     const bool has_new = begin < end;
     if (has_new) {
+        if (!check_version(detail::machine_version_in(m.entries)))
+            return refuse(raft_errc::old_program);
         const bool loses_members = members_from(begin) != nullptr;
         if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);

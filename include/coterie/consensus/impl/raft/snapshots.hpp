@@ -348,13 +348,13 @@ COTERIE_DETAIL_DECL void detail::raft_state::release_state() noexcept {
         leaving_ = {};
 }
 
-// Returns: false if the state is damaged, and was dropped.
+// Returns: false if the state is damaged or of a later version, and was dropped.
 COTERIE_DETAIL_DECL bool detail::raft_state::complete_arrival() {
     arriving_snapshot& a = arriving_;
     reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
     auto members = codec<configuration>::decode(r);
     const bool is_whole = crc32c(a.bytes) == a.sum;
-    if (!is_whole || !members.has_value()) {
+    if (!is_whole || !members.has_value() || !check_version(members->version)) {
         // Its last part is no worse than the others: the leader will send all again.
         ++refused_messages_;
         a = {};

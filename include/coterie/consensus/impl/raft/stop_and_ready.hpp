@@ -22,14 +22,18 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
                                                output& out) {
     if (stop.stage == stop_stage::departing) return {};
     if (stop.stage == stop_stage::finishing) {
-        if (stopping_.patient_until == steady_time::min()) {
+        // The others can commit a removal without this node, or while its entry is still in flight.
+        const bool awaits_removal =
+            stop.is_leaving && role_ != raft_role::leader && is_still_member();
+        if (!is_stopping()) {
             stopping_.patient_until = saturating_add(now, options_.election_timeout);
             stopping_.last_entry = last_index();
+            stopping_.began = now;
+            if (awaits_removal) wake_voters(out);
         }
-        if (!expects_progress(now)) return {};
-        // The others can commit a removal while its entry is still in flight to this node.
-        if (stop.is_leaving && role_ == raft_role::follower && is_still_member())
-            return "the entry that removes this node has not come";
+        if (awaits_removal && (is_recent(stopping_.began, now) || expects_progress(now)))
+            return "no member has told this node of its removal";
+        if (is_removed() || !expects_progress(now)) return {};
         return commit_ < stopping_.last_entry ? "entries are not committed" : "";
     }
 
@@ -57,7 +61,7 @@ std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
     successor_.clear();
 
     const auto rank = [&](std::size_t i) {
-        return std::pair(peers_[i].match, peers_[i].was_heard);
+        return std::tuple(peers_[i].match, peers_[i].was_heard, peers_[i].offer.priority);
     };
     std::size_t best = nobody;
     for (unsigned i = 0; i < peers_.size(); ++i) {
@@ -76,6 +80,7 @@ std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+    if (is_removed()) return describe(raft_errc::removed);
     if (has_lost_disk()) return "this node has lost its disk; remove it and add it again";
     if (const std::vector<std::string> awaited = awaited_voters(); !awaited.empty())
         return "the first voter " + awaited.front() + " has not responded";

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <coterie/consensus/basic_replicated.hpp>
+#include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
@@ -28,11 +29,16 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
     if (stopped_by_) return unexpected(*stopped_by_);
+    if (raft_.is_removed()) return unexpected(raft_errc::removed);
     if (commands.size() > options_.max_under_way) return unexpected(raft_errc::too_large);
     if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
         return unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
+        if constexpr (detail::has_versions<S>) {
+            if (std::cmp_greater(machine().required_version(c), raft_.members().version))
+                return unexpected(raft_errc::needs_version);
+        }
         const std::size_t size = bytes_of(c);
         if (size > options_.raft.max_command_bytes) return unexpected(raft_errc::too_large);
         if (const result<void> good = check_(c); !good.has_value()) return unexpected(good.error());

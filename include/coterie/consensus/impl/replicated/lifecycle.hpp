@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <coterie/consensus/basic_replicated.hpp>
+#include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
@@ -23,6 +24,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -38,6 +40,7 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
     COTERIE_DETAIL_REQUIRE_VALID(options_);
     COTERIE_ASSERT(encodable<S> || is_on_disk());
     patience_ = options_.raft.election_timeout;
+    detail::version_gate::support(raft_, detail::machine_version_of<S>());
 }
 
 template <replicable_machine S, class M>
@@ -65,6 +68,7 @@ void basic_replicated<S, M>::run_on(const host_traits& host) {
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::start(steady_time now, output& out) {
     if (stopped_by_) return;
+    if (!detail::version_gate::problem(raft_).empty()) return stop_as_too_old(now, out);
     random_ =
         rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
     if constexpr (is_stored)
@@ -119,6 +123,11 @@ void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     -> expected<void, decode_error> {
+    // The state of a later version need not decode. `storage_problem` and `start` report the version instead.
+    if (!detail::version_gate::check(raft_, s.members.version)) {
+        raft_.restore(token, s);
+        return {};
+    }
     expected<void, decode_error> loaded;
     if constexpr (is_stored)
         if (is_on_disk()) loaded = disk_.restore(*this, s);
@@ -126,6 +135,22 @@ auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
         if (!is_on_disk()) loaded = load_state(s.state);
     if (loaded.has_value()) raft_.restore(token, s);
     return loaded;
+}
+
+template <replicable_machine S, class M>
+std::string basic_replicated<S, M>::explain_undecodable(reader& r) {
+    (void)r.version(versioned_codec<record>::newest);
+    detail::version_gate::check(raft_, codec<record>::decode_machine_version(r));
+    return detail::version_gate::problem(raft_);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::stop_as_too_old(steady_time now, output& out) {
+    stopped_by_ = raft_errc::old_program;
+    detail::version_gate::fail_reads(raft_, out);
+    lose_requests(out);
+    tasks_.settle(*this, now, out);
+    out.events.push_back({event(event::old_program, raft_.applied())});
 }
 
 template <replicable_machine S, class M>

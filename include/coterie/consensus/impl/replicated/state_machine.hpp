@@ -40,6 +40,7 @@ void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
     if (stopped_by_) return;
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
+    if (raft_.is_removed() && raft_.applied() == raft_.committed()) lose_requests(out);
     if (raft_.leader() != leader_ || raft_.term() != term_) {
         leader_ = raft_.leader();
         term_ = raft_.term();
