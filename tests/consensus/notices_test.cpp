@@ -119,6 +119,24 @@ TEST_CASE("a member that has missed its removal can leave") {
     CHECK(c.result_of<bool>([&](auto done) { c.host_of(name).leave(seconds(5), done); }));
 }
 
+TEST_CASE("the repair of an empty disk is no removal") {
+    operated_cluster c;
+    const std::string name = c.follower();
+    c.wipe(name);
+    c.start(name);
+    c.wait_for(c.leader(), consensus::replicated_event_kind::disk_lost, name);
+    c.change(change_kind::remove, name);
+    c.world.run_for(seconds(5));
+    CHECK(!c.log_on(name).is_removed());
+}
+
+TEST_CASE("a change waits for the first leader") {
+    operated_cluster c({.name = {}, .first_voters = {"a"}});
+    c.wipe("a");
+    c.start("a");
+    CHECK(change_on(c, "a", change_kind::add_learner, "b").empty());
+}
+
 TEST_CASE("a follower passes on the leader's refusal") {
     operated_cluster c;
     c.crash(c.follower());

@@ -92,6 +92,16 @@ TEST_CASE("the leadership does not move to a node that lags") {
     CHECK(c.leader() == preferred);
 }
 
+TEST_CASE("the leadership does not move while too few voters could elect") {
+    operated_cluster c(
+        {.name = {}, .first_voters = {"a", "b", "c", "d"}, .commit_rule = "choose(2, a, b, c, d)"});
+    c.crash(c.follower());
+    c.crash(c.follower());
+    prefer_a_follower(c);
+    CHECK(count_transfers(c, seconds(10)) == 0);
+    c.wait_for_writes();
+}
+
 TEST_CASE("a node that crashes whenever it leads is preferred less and less") {
     operated_cluster c;
     c.is_writing = false;

@@ -218,6 +218,9 @@ TEST_CASE("a backup and forced members keep the version") {
 
     c.crash("b");
     c.crash("c");
+    CHECK(c.error_of<void>([&](auto done) {
+               c.on("a").raise_version(1, std::chrono::milliseconds(100), done);
+           }).empty());
     c.on("a").call([](new_service& replica, steady_time now, auto& out) {
         replica.with_log(
             now, out, [&](auto& log) { REQUIRE(log.force_members({"a"}, now, out).has_value()); });

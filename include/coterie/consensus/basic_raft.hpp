@@ -257,6 +257,7 @@ private:
     friend detail::snapshot_check;
     friend detail::change_call;
     friend detail::change_proposal;
+    friend detail::leader_name_call;
     friend detail::version_gate;
     friend detail::version_survey;
     using notice = detail::raft_notice;

@@ -63,13 +63,14 @@ private:
             has_begun_ = index.has_value();
             return index;
         }
-        if (raft.self_ == Raft::nobody || raft.cluster_id() == 0 || raft.last_index() == 0)
-            return unexpected(raft_errc::not_leader);
-        const member_report* const report = raft.report_of(raft.leader());
-        if (report == nullptr) return {};
+        if (raft.self_ == Raft::nobody) return unexpected(raft_errc::not_leader);
+        if (raft.leader().empty()) return {};
 
+        const member_report* const report = raft.report_of(raft.leader());
         if (!asked_since_.has_value()) asked_since_ = now;
-        if (report->term == term_ && report->asked_at >= *asked_since_) {
+        // A node with an empty disk gets no entries, so it would never see the result.
+        if (raft.last_index() > 0 && report != nullptr && report->term == term_ &&
+            report->asked_at >= *asked_since_) {
             request_.ticket = report->ticket;
             request_.number = raft.start_number_ + ++raft.change_requests_;
             has_begun_ = true;

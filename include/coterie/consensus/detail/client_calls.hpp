@@ -82,6 +82,8 @@ public:
         const auto& state = hosted.protocol();
         if (const std::optional<raft_errc> why = state.stopped_by())
             return this->not_applied(call_errc::stopped, *why);
+        if (e.what == e.read_failed && state.log().is_removed())
+            return this->not_applied(call_errc::failed, raft_errc::removed);
         if (e.what == e.read_failed)
             return this->not_applied(call_errc::failed, raft_errc::no_leader);
         if constexpr (std::is_void_v<query_value<Machine, Query>>) {

@@ -92,7 +92,9 @@ public:
     [[nodiscard]] static bool has_begun() noexcept { return false; }
     [[nodiscard]] static std::string awaited() { return "no leader is known"; }
 
-    static std::optional<result> poll_log(const auto& raft, const auto&... /*context*/) {
+    static std::optional<result> poll_log(auto& raft, steady_time now, auto& out) {
+        // A node that hibernates would name a dead leader for ever.
+        raft.wake(now, out);
         if (raft.leader().empty()) return {};
         return raft.leader();
     }

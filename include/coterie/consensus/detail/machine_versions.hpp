@@ -121,6 +121,7 @@ public:
     std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
         awaited_.clear();
         if (raft.members().version >= version_) {
+            if (!has_begun()) return result();
             // The caller's next command may go to any member.
             for (const member_version& member : confirmation_.poll(raft, now, out))
                 if (member.cluster_version < version_ && !confirmation_.has_waited()) return {};

@@ -10,6 +10,7 @@
 // node that cannot be elected wakes the voters instead.
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 
@@ -54,6 +55,8 @@ template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake_voters(output& out) {
     // Any other node that was removed learns that from the responses, and the cluster's id if it has none.
     if (is_removed()) return;
+    // Members of 0.3.0 never tell it, so it backs off and lets them hibernate.
+    if (self_ == nobody && cluster_id_ != 0 && !std::has_single_bit(++timeouts_outside_)) return;
     for (std::size_t i = 0; i < peers_.size(); ++i)
         if (i != self_ && !peers_[i].is_learner)
             (void)send(peers_[i].name, raft_kind::pre_vote, out);

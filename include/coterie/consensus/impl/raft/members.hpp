@@ -198,6 +198,7 @@ COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& me
     update_members(peers_, members, std::max<std::uint64_t>(last, 1), now);
     self_ = find(identity_.name);
     has_changed_members_ = true;
+    timeouts_outside_ = 0;
     std::vector<std::string> names;
     acknowledged_.clear();
     for (const peer_progress& p : peers_) {

@@ -14,6 +14,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/raft_notice.hpp>
 #include <coterie/consensus/entry_run.hpp>
+#include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
@@ -100,8 +101,10 @@ void basic_raft<C, E, M>::take_report(std::size_t peer, std::uint64_t term, cons
 // A follower that is too old cannot decode the appends, so they would never tell it the cluster's version.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::tell_version(std::size_t peer, steady_time now, output& out) {
-    if (members_.version != 0 && !is_recent(peers_[peer].moved_at, now))
-        inquire(peers_[peer].name, now, out);
+    const peer_progress& p = peers_[peer];
+    if (members_.version == 0 || is_recent(p.moved_at, now) || is_recent(p.report.asked_at, now))
+        return;
+    inquire(p.name, now, out);
 }
 
 // --- removals --------------------------------------------------------------------------------------
@@ -118,6 +121,8 @@ void basic_raft<C, E, M>::tell_if_removed(const std::string& node, steady_time n
 // quorum needs it as a candidate until `use_members` sees that entry.
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::take_removal(const notice& n, steady_time now, output& out) {
+    // An empty node is being repaired or added, and may still change its cluster.
+    if (last_index() == 0) return;
     if (is_removed() || n.members.contains(identity_.name) || is_member_after(n)) return;
     removal_ = n;
     follow(term_, {}, now, out);

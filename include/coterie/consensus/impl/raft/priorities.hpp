@@ -13,7 +13,9 @@
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/peer_progress.hpp>
+#include <coterie/consensus/quorum_config.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -75,6 +77,12 @@ void basic_raft<C, E, M>::take_offer(std::size_t peer, const notice& n, steady_t
                other.offer.due_at <= saturating_add(now, shortest_probation);
     };
     if (std::any_of(peers_.begin(), peers_.end(), is_better)) return;
+
+    // With flexible quorums a leader can commit while too few voters are up to elect another one.
+    quorum::node_set up;
+    for (unsigned i = 0; i < peers_.size(); ++i)
+        if (i == self_ || is_recent(peers_[i].heard_at, now)) up.insert(i);
+    if (quorums_.votes(up, {}) != vote_result::won) return;
 
     // If the transfer fails, no term of that node would count against it.
     ++p.short_terms;
