@@ -22,6 +22,7 @@
 #include <coterie/consensus/backup_file.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/consensus/simulated_state.hpp>
+#include <coterie/consensus/verify.hpp>  // IWYU pragma: keep
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/fields.hpp>
@@ -351,6 +352,11 @@ TEST_CASE("a backup that cannot go on says why, and the node goes on") {
         c.world.run_for(seconds(61));
         expected = backup_errc::interrupted;
     }
+    SECTION("it is cancelled") {
+        c.with(c.follower,
+               [&](auto& h) { h.cancel_backup(number, seconds(1), [](const auto&) {}); });
+        expected = backup_errc::interrupted;
+    }
     SECTION("the writes outpace it") {
         c.world.run_for(seconds(1));  // The scan has filled its buffer.
         c.write(c.first, 30, c.keys, 30'000);
@@ -368,6 +374,58 @@ TEST_CASE("a backup that cannot go on says why, and the node goes on") {
     c.ask(c.follower, number);
     CHECK(c.wait().error() == expected);
     c.check_converges();
+}
+
+TEST_CASE("backups and comparisons that are given up under crashes leave nothing behind") {
+    backed_up_cluster c(test::seed(), memory_nodes_if(GENERATE(false, true)));
+    c.write(c.first, 40, 100'000, 30'000);
+    rng random(test::seed());
+    const auto draw = [&](unsigned most) { return uniform_between(random, 0U, most); };
+    const auto moment = [&] { return std::chrono::microseconds(1U << draw(16)); };
+    // This node never crashes, so that nothing else frees its backups.
+    const trace::node_id survivor = draw(1) == 0 ? c.first : c.follower;
+    int unfinished = 0;
+    for (int round = 0; round < 120; ++round) {
+        const trace::node_id id = draw(1) == 0 ? survivor : draw(2);
+        const int counts = id == survivor ? 1 : 0;
+        unfinished += counts;
+        c.submit(id, c.next_command(c.keys, 100));
+        c.with(id, [&](auto& h) {
+            const auto end = [&, counts](const auto& /*result*/) { unfinished -= counts; };
+            const auto cancel = [&, end](const auto& part) {
+                if (!part.has_value()) return end(part);
+                h.cancel_backup(part->number, seconds(1), end);
+            };
+            const auto go_on = [&, end, cancel](const auto& part) {
+                if (!part.has_value()) return end(part);
+                h.cancel(h.continue_backup(part->number, moment(), cancel));
+            };
+            switch (draw(3)) {
+                case 0: h.backup(moment(), cancel); break;
+                case 1: h.backup(moment(), go_on); break;
+                case 2: h.cancel(h.backup(seconds(1), cancel)); break;
+                default: h.verify_replicas(moment(), end); break;
+            }
+        });
+        c.world.run_for(moment());
+        if (draw(11) > 0) continue;
+        c.restart((survivor + 1 + draw(1)) % 3);
+        c.world.run_for(seconds(draw(2)));
+    }
+    c.check_converges();
+    c.world.run_for(seconds(5));
+    CHECK(unfinished == 0);
+    using enum consensus::replicated_event_kind;
+    for (const auto kind : {readable, read_failed, backup_ready, verified})
+        CHECK(c.events[kind] == 0);
+    // Each node has room for eight backups again.
+    for (trace::node_id id = 0; id < 3; ++id) {
+        for (int i = 0; i < 7; ++i) {
+            c.ask(id);
+            REQUIRE(c.wait().has_value());
+        }
+        CHECK(consensus::check_backup<disk_ledger>(source_of(c.back_up(id))).has_value());
+    }
 }
 
 TEST_CASE("a backup fails in a minority, and when the store fails") {

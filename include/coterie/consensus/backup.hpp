@@ -2,13 +2,7 @@
 #pragma once
 
 // A backup of a `replicated` state, from a node that goes on working. consensus/restore.hpp founds a cluster from it.
-//
-//   void save(expected<consensus::backup_part, consensus::backup_errc> part) {
-//       if (!part || !file.write(part->bytes)) return;                      // consensus/backup_file.hpp
-//       if (part->is_last) return void(file.commit());
-//       shared.continue_backup(part->number, save);
-//   }
-//   shared.backup(save);
+// To save it in a file by one call, see adapt/asio_backup.hpp.
 //
 // A backup is the state at one index, with every command that was acknowledged before it began. It comes in parts, and each
 // is asked for, so a slow reader holds the backup back. A state in memory is encoded at once, as for a snapshot. Rows on disk
@@ -35,6 +29,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -82,6 +77,11 @@ private:
 
     bool settle(R& r, steady_time now, typename R::output& out) override {
         if (read_.has_value()) await_read(r, out);
+        if (this->is_cancelled) {
+            if (std::exchange(is_asked, false))
+                out.events.push_back({event(kind::backup_ready, this->number)});
+            return read_.has_value();  // It has no copy yet, and stays to take the read's event.
+        }
         if (r.stopped_by_) fail(backup_errc::node_stopped);
         this->wake_at = steady_time::max();
         if (!read_.has_value() && !error_.has_value() && !rows_.is_finished()) produce(r, now);
@@ -107,6 +107,7 @@ private:
         const bool is_readable = told->event.what == kind::readable;
         out.events.erase(told);
         read_.reset();
+        if (this->is_cancelled) return;
         if (!is_readable)
             return fail(r.stopped_by_ ? backup_errc::node_stopped : backup_errc::no_leader);
         using machine = decltype(r.machine_);
@@ -218,6 +219,8 @@ private:
 template <class Machine>
 class backup_call : public task_call<backup_part, backup_errc> {
 public:
+    static constexpr bool can_undo = true;
+
     explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
 
     expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
@@ -228,9 +231,28 @@ public:
         return with_call_error(hosted.call(
             [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); }));
     }
+    static auto abandon(auto& state, std::uint64_t number, steady_time now, auto& out) {
+        state.cancel_backup(number, now, out);
+        return coterie::detail::abandoned::in_flight;
+    }
+    static void undo(auto& state, const backup_part& part, steady_time now, auto& out) {
+        state.cancel_backup(part.number, now, out);
+    }
 
 private:
     std::optional<std::uint64_t> number_;
+};
+
+template <class Machine>
+struct cancel_backup_call
+    : coterie::detail::call_type<void, backup_errc, coterie::detail::call_effect::none,
+                                 coterie::detail::call_series::polled> {
+    std::uint64_t number;
+
+    std::optional<result> poll(auto& state, steady_time now, auto& out) const {
+        state.cancel_backup(number, now, out);
+        return result();
+    }
 };
 
 }  // namespace detail
@@ -261,6 +283,13 @@ auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time n
     task->is_asked = true;
     settle(now, out);
     return number;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::cancel_backup(std::uint64_t number, steady_time now, output& out) {
+    if (auto* const task = detail::backup_task<basic_replicated>::find(*this, number))
+        task->is_cancelled = true;
+    settle(now, out);
 }
 
 template <replicable_machine S, class M>

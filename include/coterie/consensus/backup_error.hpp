@@ -21,7 +21,7 @@ enum class backup_errc : std::uint8_t {
     node_stopped,
     /// The writes have outpaced the reader of the backup. To do: read faster, or raise `max_catch_up_bytes`.
     too_slow,
-    /// The backup has ended: nobody read it for a minute, or the leader has replaced this node's state. To do: begin again.
+    /// The backup was cancelled, nobody read it for a minute, or the leader has replaced this node's state. To do: begin again.
     interrupted,
     // Of a restore.
     /// The bytes do not begin as a backup does. To do: check the path.

@@ -7,7 +7,7 @@
 //   consensus::backup_file file(files, "backups/monday", node.boot());
 //   ... file.write(part.bytes) for each part, and then file.commit()
 //
-// These calls wait for the disk. For a large state, make them on another thread than the node's.
+// These calls wait for the disk. adapt/asio_backup.hpp makes them on another thread than the node's.
 
 #include <cstddef>
 #include <cstdint>

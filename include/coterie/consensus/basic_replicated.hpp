@@ -288,6 +288,8 @@ public:
     /// if the last part was not taken.
     expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
                                                          output& out);
+    /// Ends a backup, if it is in flight, and frees its memory. A part that was asked for fails with interrupted.
+    void cancel_backup(std::uint64_t number, steady_time now, output& out);
 
     /// Has all members hash their state at one index, from any node. The event `verified` with the returned number follows.
     /// Requires: consensus/verify.hpp is included. Errors: busy, node_stopped.

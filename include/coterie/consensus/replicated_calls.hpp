@@ -71,7 +71,7 @@ public:
     }
 
     /// Begins a backup. The result is its first `backup_part`. Requires: consensus/backup.hpp is included. Causes: see
-    /// basic_replicated::backup.
+    /// basic_replicated::backup. Its timeout or cancellation ends the backup, as does that of `continue_backup`.
     template <class Token>
     auto backup(saturated_nanoseconds timeout, Token&& token) const {
         return this->make_call(detail::backup_call<Machine>(std::nullopt), timeout,
@@ -81,6 +81,12 @@ public:
     template <class Token>
     auto continue_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
         return this->make_call(detail::backup_call<Machine>(number), timeout,
+                               std::forward<Token>(token));
+    }
+    /// Ends a backup whose next part nobody wants, and frees its memory. The result has no value.
+    template <class Token>
+    auto cancel_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::cancel_backup_call<Machine>{{}, number}, timeout,
                                std::forward<Token>(token));
     }
     /// Compares the states of all members at one index. The result is a `verification`. Requires: consensus/verify.hpp is

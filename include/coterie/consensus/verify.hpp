@@ -30,6 +30,7 @@
 #include <coterie/consensus/replicated.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_front.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 
@@ -124,6 +125,11 @@ public:
         begin(now);
     }
 
+    static void cancel(R& r, std::uint64_t number, steady_time now, typename R::output& out) {
+        if (replica_task<R>* const task = r.tasks_.find(number)) task->is_cancelled = true;
+        r.settle(now, out);
+    }
+
     /// It is there from the event on, until the application takes it.
     std::optional<expected<verification, verify_errc>> result;
 
@@ -153,6 +159,10 @@ private:
     }
 
     bool settle(R& r, steady_time now, typename R::output& out) override {
+        if (this->is_cancelled) {
+            if (!is_told_) tell(unexpected(verify_errc::unknown_request), now, out);
+            return false;
+        }
         if (is_told_) return result.has_value() && now < this->wake_at;
         if (r.stopped_by_) return tell(unexpected(verify_errc::node_stopped), now, out);
         // This node has skipped entries, and responses may be among them.
@@ -262,6 +272,11 @@ public:
     static std::optional<result> take(auto& hosted, const auto& e) {
         return with_call_error(hosted.call(
             [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); }));
+    }
+    template <class R>
+    static auto abandon(R& state, std::uint64_t number, steady_time now, auto& out) {
+        verify_task<R>::cancel(state, number, now, out);
+        return coterie::detail::abandoned::in_flight;
     }
 };
 

@@ -116,6 +116,8 @@ struct task_call : coterie::detail::call_type<Value, Cause, coterie::detail::cal
 template <class Machine>
 class backup_call;
 template <class Machine>
+struct cancel_backup_call;
+template <class Machine>
 class verify_call;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail

@@ -43,6 +43,7 @@ public:
     std::uint64_t number = 0;  // of the application's request; 0: there is none
     steady_time wake_at = steady_time::max();
     bool wants_changes = false;
+    bool is_cancelled = false;       // It still emits the event for which a call waits.
     bool is_state_replaced = false;  // A state from the leader has taken the place of this node's.
 };
 
@@ -69,7 +70,7 @@ struct replica_tasks {
     }
     [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
         for (replica_task<R>* task : all)
-            if (task->number == number) return task;
+            if (task->number == number && !task->is_cancelled) return task;
         return nullptr;
     }
 
