@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <memory>
+#include <string>
 #include <utility>
 
 #ifdef COTERIE_BOOST_ASIO
@@ -40,6 +41,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 template <packet_seal Seal>
 class basic_asio_host;
+
+namespace detail {
+template <class P>
+class backup_file_call;
+}  // namespace detail
 
 /// A handle for the calls of a hosted protocol. Get it from `asio_host::handle`, or from `host_thread::add`.
 ///
@@ -74,7 +80,16 @@ public:
                           std::forward<Token>(token));
     }
 
+    /// Saves a `replicated` state in a file that only its owner may read. Only a whole backup replaces an older file. The
+    /// result is the index of its last entry. Requires: adapt/asio_backup.hpp is included. Causes: those of `backup`; storage.
+    template <class Token>
+    auto backup_to_file(std::string path, saturated_nanoseconds timeout, Token&& token) const {
+        return start_call(detail::backup_file_call<P>(*this, std::move(path)), timeout,
+                          std::forward<Token>(token));
+    }
+
 private:
+    friend detail::backup_file_call<P>;
     template <packet_seal Seal>
     friend class basic_asio_host;
     friend coterie::detail::call_front<asio_handle>;

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <deque>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -87,6 +88,16 @@ public:
     void close(const std::string& reason);
     /// Forgets the host and its io_context, which handles may outlive. Requires: it is closed.
     void detach();
+    /// Runs work that blocks on a new thread, for which `detach` waits. Returns: false if too many such threads run.
+    bool start_worker(auto work) {
+        constexpr std::size_t most_workers = 8;
+        std::erase_if(workers_, [](const auto& worker) {
+            return worker.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+        });
+        if (workers_.size() == most_workers) return false;
+        workers_.push_back(std::async(std::launch::async, std::move(work)));
+        return true;
+    }
 
 private:
     // A thread that was woken often makes its next call at once. If the first such call were written alone, the others would
@@ -120,6 +131,7 @@ private:
     std::size_t newly_finished_ = 0;  // They still count as in flight.
     std::size_t woken_ = 0;           // futures that the last delivery has set
     steady_time woken_at_;
+    std::vector<std::future<void>> workers_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -258,6 +270,7 @@ inline void call_mailbox::detach() {
     take_refused();
     lock.unlock();
     for (const call& c : std::exchange(finished_, {})) c->post(c);
+    workers_.clear();
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail
