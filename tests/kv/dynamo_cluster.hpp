@@ -78,8 +78,8 @@ public:
     /// What one client gets for commands that it sends at once. Requires: they can be carried out together.
     std::string replies_to(std::size_t node, const std::vector<kv::words>& commands) {
         std::optional<std::string> replies;
+        std::vector<kv::operation> all;
         world.on<sim::host>(static_cast<trace::node_id>(node), [&](host& h) {
-            std::vector<kv::operation> all;
             all.reserve(commands.size());
             for (const kv::words& c : commands)
                 all.push_back(kv::parse_operation(c, kv::milliseconds_of(h)).value());

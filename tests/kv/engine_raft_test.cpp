@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -15,6 +16,7 @@
 #include <coterie/check/linearizable.hpp>
 #include <coterie/check/model.hpp>
 #include <coterie/check/verdict.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/node.hpp>
@@ -392,6 +394,28 @@ TEST_CASE("a transaction whose replies would be too large writes nothing") {
     many.front() = "MGET";
     CHECK(nodes.transact(0, {{"INCR", "n"}, many}).starts_with("-EXECABORT "));
     CHECK(nodes.ask(0, {"EXISTS", "n", "new", "set"}) == ":0\r\n");
+}
+
+TEST_CASE("large replies are built in turns, and only a few for each client") {
+    const auto reads = GENERATE(kv::read_mode::by_index, kv::read_mode::by_lease);
+    const bool writes = GENERATE(false, true);
+    cluster nodes(1, 3, 0, reads);
+    nodes.world.run_for(3s);
+    const std::string value(900'000, 'x');
+    REQUIRE(nodes.ask(0, {"SET", "large", value}) == "+OK\r\n");
+    std::vector<kv::words> commands(writes ? 2 : 32, {"GET", "large"});
+    if (writes) commands.push_back({"INCR", "n"});
+    std::map<steady_time, std::size_t> values_at;
+    int answered = 0;
+    const auto count = [&](const std::string& replies) {
+        CHECK(replies.size() / value.size() == 2);
+        values_at[nodes.world.now()] += replies.size() / value.size();
+        ++answered;
+    };
+    for (int client = 0; client < 20; ++client) nodes.send(nodes.leader(), commands, count, writes);
+    nodes.world.run_for(3s);
+    CHECK(answered == 20);
+    for (const auto& [time, values] : values_at) CHECK(values <= 12);
 }
 
 TEST_CASE("a scan continues at any node, and lists no key that has ended") {

@@ -58,12 +58,16 @@ public:
     bool send(trace::node_id to, const std::vector<kv::words>& commands, kv::reply_handler done,
               bool is_transaction = false) {
         return world.on<sim::host>(to, [&](const sim::host& node) {
-            std::vector<kv::operation> operations;
+            const auto kept = std::make_shared<std::vector<kv::operation>>();
+            std::vector<kv::operation>& operations = *kept;
             operations.reserve(commands.size());
             for (const kv::words& c : commands)
                 operations.push_back(kv::parse_operation(c, kv::milliseconds_of(node)).value());
             for (kv::operation& o : operations) o.is_in_transaction = is_transaction;
-            const std::size_t begun = engines_[to]->execute(operations, std::move(done));
+            const std::size_t begun = engines_[to]->execute(
+                operations, [kept, done = std::move(done)](std::string replies) mutable {
+                    done(std::move(replies));
+                });
             REQUIRE(begun == commands.size());
         });
     }

@@ -192,7 +192,7 @@ TEST_CASE("a client that reads no replies is answered no more") {
     client->sent().clear();
     client->reads_slowly = true;
     client->take(repeated("GET a\r\nPING\r\n", 1'000));
-    CHECK(client->sent().size() < 2 * kv::session::most_replies);
+    CHECK(client->sent().size() < 2 * kv::enough_replies);
     CHECK_FALSE(client->is_reading());
     for (int i = 0; i < 1'000 && !client->is_reading(); ++i) client->go_on();
     CHECK(client->is_reading());

@@ -291,6 +291,21 @@ class BackupTest(unittest.TestCase):
         self.start("a", "a")
         self.insist("a", bulk(b"value" * 20), "GET", "key")
 
+    def test_a_backup_ends_with_its_connection(self) -> None:
+        self.start("a", "a")
+        for key in range(2):
+            self.insist("a", OK, "SET", key, bytes(500_000))
+        # A node has room for eight backups.
+        for _ in range(10):
+            self.assertEqual(self.ask("a", "KV", "BACKUP", "KEYS")[:4], b"*3\r\n")
+            with contextlib.closing(Connection(self.clients["a"])) as impatient:
+                impatient.socket.sendall(b"KV BACKUP KEYS\r\n")
+        with contextlib.closing(Connection(self.clients["a"])) as client:
+            numbers = [client.ask("KV", "BACKUP", "KEYS").split(b"\r\n")[2] for _ in range(10)]
+            self.assertIn(b"interrupted", client.ask("KV", "BACKUP", "KEYS", numbers[-2]))
+            self.kv(0, "backup", "good", at="a")
+            self.assertEqual(client.ask("KV", "BACKUP", "KEYS", numbers[-1])[:4], b"*3\r\n")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -98,5 +98,36 @@ class Pipelines(unittest.TestCase):
         self.assert_reads_large(self.client, 80)
 
 
+class SlowReaders(unittest.TestCase):
+    def check_all_get_their_replies(self, *options: str) -> None:
+        """The replies are 320 MB, which is more than a node holds for its clients."""
+        server = Server(self.addCleanup, "--listen", "127.0.0.1:0", *options).ready()
+        values = [b"%1000000d" % key for key in range(5)]
+        clients = [server.connect() for _ in range(10)]
+        for key, value in enumerate(values):
+            self.assertEqual(clients[0].ask("SET", key, value), OK)
+        for number, client in enumerate(clients):
+            client.ask("HELLO", 2 + number % 2)
+            client.ask("GET", "missing")  # Now the node expects short replies.
+        for number, client in enumerate(clients):
+            reads = b"".join(request("GET", i % 5) + request("EXISTS", f"n{number}") for i in range(32))
+            client.socket.sendall(reads + request("INCR", f"n{number}") + request("GET", f"n{number}"))
+        for client in clients:
+            self.assertTrue(select.select([client.socket], [], [], nodes.PATIENCE)[0])
+        for client in clients:
+            for i in range(32):
+                self.assertTrue([client.read(), client.read()] == [bulk(values[i % 5]), b":0\r\n"], f"pair {i} differs")
+            self.assertEqual([client.read(), client.read()], [b":1\r\n", bulk(b"1")])
+
+    def test_raft(self) -> None:
+        self.check_all_get_their_replies("--engine", "raft")
+
+    def test_raft_on_disk(self) -> None:
+        self.check_all_get_their_replies("--engine", "raft", "--state-on-disk")
+
+    def test_dynamo(self) -> None:
+        self.check_all_get_their_replies("--engine", "dynamo")
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -55,7 +55,10 @@ public:
     /// Begins with the first of a client's commands: with as many as can be carried out together and still seem to be carried out
     /// one after another. Calls `done` once with the replies to these, now or later. Returns: how many they are, at least one.
     /// The engine `raft` runs the commands of a transaction as one step. Other engines get a transaction of one command at most.
-    /// Requires: at least one, and either all or none of them are in a transaction.
+    ///
+    /// The size of a reply shows only when its command runs. So an engine may leave the last reads of a pipeline unanswered, as
+    /// when it has `enough_replies`. It puts them back with `is_given_back` before it calls `done`, and the caller passes them again.
+    /// Requires: at least one, and either all or none of them are in a transaction. Several outside one live until `done` is called.
     virtual std::size_t execute(std::span<operation> commands, reply_handler done) = 0;
 
     /// Lists about `count` keys of the whole cluster, from `cursor` on. A scan begins at 0, and may continue at any node. It

@@ -52,6 +52,11 @@ inline constexpr auto last_action = action::count;
     }
 }
 
+/// Whether its reply has stored values, and so may be large.
+[[nodiscard]] constexpr bool returns_values(action a) noexcept {
+    return a == action::get || a == action::get_all || a == action::members;
+}
+
 /// When a SET is done.
 enum class condition : std::uint8_t {
     always,
@@ -67,6 +72,7 @@ struct operation {
     bool keeps_deadline = false;     ///< SET with KEEPTTL
     bool answers_by_number = false;  ///< SETNX: 1 or 0, not OK or nothing
     bool is_in_transaction = false;  ///< not encoded: in the log, one entry holds the transaction
+    bool is_given_back = false;      ///< not encoded: see `engine::execute`
     std::int64_t number = 0;  ///< see `action`; of a SET the time at which the key goes, or 0
     /// Not encoded: the time to which a TTL was added to make `number`. See `count_ttl_from`.
     std::optional<std::int64_t> ttl_start{};
@@ -84,6 +90,12 @@ struct operation {
 
     friend bool operator==(const operation&, const operation&) = default;
 };
+
+/// Puts a read that an engine has taken, but not answered, back into its caller's place.
+inline void give_back(operation& place, operation read) noexcept {
+    place = std::move(read);
+    place.is_given_back = true;
+}
 
 /// Returns whether a command gives its key a deadline.
 [[nodiscard]] inline bool sets_deadline(const operation& o) noexcept {

@@ -23,6 +23,9 @@ inline constexpr std::size_t most_answer = std::size_t{64} << 20;
 inline constexpr std::string_view too_large_answer =
     "ERR response too large: at most 64 MB; ask for fewer keys at a time";
 
+/// With so many bytes of replies, a client's further commands wait until these are sent.
+inline constexpr std::size_t enough_replies = std::size_t{1} << 20;
+
 namespace detail {
 inline void append_line(std::string& out, char kind, std::int64_t n) {
     char text[24];

@@ -16,6 +16,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/post.hpp>  // IWYU pragma: keep
 
+#include "kv/engines/reply.hpp"
 #include "kv/server/session.hpp"
 
 namespace kv {
@@ -33,6 +34,13 @@ client_connection::~client_connection() {
     shared_->unsent -= unsent_;
     shared_->backlog -= backlog_bytes_;
     shared_->connections.erase(this);
+    if (backup_cancellation().empty()) return;
+    // The engine may be on the stack, or gone. It is neither when the event loop runs a handler.
+    // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
+    asio::post(socket_.get_executor(),
+               [commands = shared_->commands, order = backup_cancellation()] {
+                   commands->administer(order, [](const std::string&) {});
+               });
 }
 
 void client_connection::stop() {
@@ -89,7 +97,11 @@ bool client_connection::send() {
     if (error && error != asio::error::would_block) return false;
     if (sent_ == replies().size()) {
         replies().clear();
-        return true;
+        if (sent_ < enough_replies) return true;
+        // A client that reads fast must not keep the thread for its whole pipeline.
+        // NOLINTNEXTLINE(misc-include-cleaner): asio/post.hpp has it
+        asio::post(socket_.get_executor(), [me = self()] { me->go_on(); });
+        return false;
     }
     // This client has had no time to read yet, so the memory comes from clients that have had it.
     const auto has_unsent = [](const client_connection& c) { return c.unsent_ > 0; };

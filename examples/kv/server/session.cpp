@@ -30,16 +30,21 @@ constexpr std::size_t most_values =
     most_answer / (std::size_t{2} << 20);    // that are asked for together
 constexpr std::size_t most_commands = 1024;  // that are read before the first is begun
 
-/// The first of the commands, so few that their replies fit even if each value is large.
-std::span<operation> first_of(std::span<operation> commands) {
+/// The first of the commands, which ask for at most so many values.
+std::span<operation> first_of(std::span<operation> commands, std::size_t most) {
     std::size_t values = 0;
     const auto end = std::ranges::find_if(commands, [&](const operation& o) {
-        if (o.what == action::get || o.what == action::get_all || o.what == action::members)
-            values += o.keys.size();
-        return values > most_values;
+        if (returns_values(o.what)) values += o.keys.size();
+        return values > most;
     });
     // One that asks for more goes alone.
     return {commands.begin(), std::max(end, commands.begin() + 1)};
+}
+
+/// Returns the first string of the array that is a part of a backup.
+std::string number_of_backup(const std::string& reply) {
+    const std::size_t begin = reply.find('\n', reply.find('$')) + 1;
+    return reply.substr(begin, reply.find('\r', begin) - begin);
 }
 
 std::string unknown_subcommand(const words& command) {
@@ -70,7 +75,7 @@ void session::go_on() {
     is_busy_ = false;
     if (std::exchange(is_going_on_, true)) return;
     while (!is_busy_) {
-        if (!is_over_ && replies_.size() < most_replies && work()) continue;
+        if (!is_over_ && replies_.size() < enough_replies && work()) continue;
         if (!replies_.empty()) {
             is_busy_ = !send();
             continue;
@@ -94,6 +99,7 @@ void session::rest() {
 
 /// Does the next thing that is to be done. Returns: whether there was one.
 bool session::work() {
+    if (reviewed_ < begun_) review_batch();
     if (begun_ < waiting_.size()) {
         execute_waiting();
         return true;
@@ -122,6 +128,7 @@ std::shared_ptr<session> session::suspend() {
 
 void session::execute_waiting() {
     auto done = [this, self = suspend(), first = begun_](std::string replies) {
+        batch_bytes_ = replies.size();
         if (protocol_ == resp::v2 && replies_.empty()) {
             replies_ = std::move(replies);
         } else if (protocol_ == resp::v2) {
@@ -134,8 +141,20 @@ void session::execute_waiting() {
         }
         go_on();
     };
-    begun_ +=
-        shared_->commands->execute(first_of(std::span(waiting_).subspan(begun_)), std::move(done));
+    begun_ += shared_->commands->execute(
+        first_of(std::span(waiting_).subspan(begun_), batch_values_), std::move(done));
+}
+
+/// Takes back the reads that the engine has not answered. The engine `dynamo` may have fetched their values in vain, so the next
+/// batch asks only for as many as are likely to fit.
+void session::review_batch() {
+    while (std::exchange(waiting_[begun_ - 1].is_given_back, false)) --begun_;
+    std::size_t values = 0;
+    for (; reviewed_ < begun_; ++reviewed_)
+        if (returns_values(waiting_[reviewed_].what)) ++values;
+    if (values == 0) return;
+    const std::size_t usual_bytes = batch_bytes_ / values + 1;
+    batch_values_ = std::clamp<std::size_t>(enough_replies / usual_bytes, 1, most_values);
 }
 
 void session::execute_transaction() {
@@ -187,7 +206,15 @@ void session::scan(const words& command) {
 }
 
 void session::administer(const words& command) {
-    auto done = [self = suspend()](const std::string& reply) {
+    // A backup holds a copy of the state, so a connection has one at a time.
+    const bool begins_backup = command.size() == 3 && is_word(command[1], "BACKUP");
+    if (begins_backup && !backup_cancellation_.empty())
+        shared_->commands->administer(std::exchange(backup_cancellation_, {}),
+                                      [](const std::string&) {});
+    auto done = [self = suspend(),
+                 state = begins_backup ? command[2] : ""](const std::string& reply) {
+        if (!state.empty() && reply.starts_with('*'))
+            self->backup_cancellation_ = {"KV", "BACKUP", state, number_of_backup(reply), "CANCEL"};
         std::string_view rest = reply;
         translate_reply(self->replies_, self->protocol_, rest, false);
         self->go_on();
@@ -202,6 +229,7 @@ void session::administer(const words& command) {
 void session::collect() {
     waiting_.clear();
     begun_ = 0;
+    reviewed_ = 0;
     const std::int64_t now = shared_->time();
     while (waiting_.size() < most_commands && next_ == nullptr) {
         request* const r = reader_.next(unread_);

@@ -53,13 +53,10 @@ struct service {
 /// The commands of one client, which are carried out in their order. What carries its bytes is derived from it.
 ///
 /// It reads no more before the replies are sent. So a session holds one command or transaction within the limits, 64 KB of what came
-/// behind it, and the replies: `most_replies`, and what one call of the engine adds, which is no more than `most_answer`. A string
+/// behind it, and the replies: `enough_replies`, and what one call of the engine adds, which is no more than `most_answer`. A string
 /// that grows may take twice its bytes: 140 MB at the worst. A client that says nothing takes about 1 KB.
 class session : public std::enable_shared_from_this<session> {
 public:
-    /// Bytes of replies that are collected before they are sent.
-    static constexpr std::size_t most_replies = std::size_t{1} << 20;
-
     /// Bytes that a client who says nothing may take in each of its buffers.
     static constexpr std::size_t most_idle = std::size_t{4} << 10;
 
@@ -82,6 +79,8 @@ protected:
     [[nodiscard]] std::string& replies() noexcept { return replies_; }
     /// Takes no command any more. What is under way is answered.
     void end() noexcept { is_over_ = true; }
+    /// Returns the order that cancels this client's last backup, or no words. Give it to the engine when the client is gone.
+    [[nodiscard]] const words& backup_cancellation() const noexcept { return backup_cancellation_; }
 
 private:
     /// What a command does between MULTI and EXEC.
@@ -107,6 +106,7 @@ private:
     [[nodiscard]] std::optional<std::string> find_refusal(const own_command* own,
                                                           const words& command) const;
     void execute_waiting();
+    void review_batch();
     void execute_transaction();
     void append_results(std::span<const transaction_plan::step> steps, std::string_view replies);
     void scan(const words& command);
@@ -129,8 +129,12 @@ private:
     std::string replies_;
     std::vector<operation> waiting_;  // commands on keys, in their order
     std::size_t begun_ = 0;           // of these
+    std::size_t reviewed_ = 0;        // of those that were begun
+    std::size_t batch_bytes_ = 0;     // of the replies to the others
+    std::size_t batch_values_ = 2;    // The next batch may ask for so many values.
     request* next_ = nullptr;         // another request, which comes after them
     transaction transaction_;
+    words backup_cancellation_;
     std::uint64_t id_;
     std::string name_;
     resp protocol_ = resp::v2;

@@ -23,7 +23,7 @@ namespace kv::dynamo {
 
 void command_runner::on_value(step s, const entry& found) {
     task& t = s.command();
-    if (t.size > most_answer) return finish_key(s);
+    if (skips(s)) return finish_key(s);
     const operation& o = t.command;
     if (!s.of->now.has_value()) s.of->now = command_time(*node_, options_);
     if (!s.of->now.has_value() && found.deadline() != 0)
@@ -43,6 +43,7 @@ void command_runner::on_value(step s, const entry& found) {
             else
                 reply = nil;
             t.size += reply.size();
+            s.of->size += reply.size();
             usual_size_ = std::max(reply.size(), usual_size_ - usual_size_ / 16);
             if (t.size <= most_answer) break;
             t.parts.clear();
@@ -67,6 +68,8 @@ void command_runner::on_value(step s, const entry& found) {
             append_array(t.reply, type == entry_type::none ? 0 : found.members().size());
             if (type != entry_type::none)
                 for (const std::string& m : found.members()) append_bulk(t.reply, m);
+            s.of->size += t.reply.size();
+            usual_size_ = std::max(t.reply.size(), usual_size_ - usual_size_ / 16);
             break;
         case action::contains:
             t.count = type == entry_type::set && found.members().contains(o.values.front());

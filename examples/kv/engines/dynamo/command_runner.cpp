@@ -66,7 +66,8 @@ std::size_t command_runner::execute(std::span<operation> commands, reply_handler
                                                .left = count,
                                                .now = command_time(*node_, options_),
                                                .began = node_->now(),
-                                               .done = std::move(done)});
+                                               .done = std::move(done),
+                                               .origin = commands.first(count)});
     all->tasks.reserve(count);
     for (operation& o : commands.first(count)) {
         if (o.what == action::erase) {  // each key counts once
@@ -74,6 +75,7 @@ std::size_t command_runner::execute(std::span<operation> commands, reply_handler
             o.keys.erase(std::unique(o.keys.begin(), o.keys.end()), o.keys.end());
         }
         if (all->now.has_value()) count_ttl_from(o, *all->now);
+        if (is_write(o.what)) all->least_answered = all->tasks.size() + 1;
         all->tasks.push_back({.command = std::move(o)});
         all->tasks.back().left = all->tasks.back().command.keys.size();
     }
@@ -113,7 +115,7 @@ void command_runner::begin(const std::shared_ptr<batch>& all, std::uint32_t plac
     for (std::uint32_t i = 0; i < size; ++i) {
         step s{.of = all, .place = place, .key = i};
         // The first values tell how many may follow.
-        if (i < 16 && queue_.empty() && waiting_.size() < most_under_way())
+        if (i < 16 && queue_.empty() && has_room_for(s))
             start(std::move(s));
         else
             queue_.push_back(std::move(s));
@@ -127,10 +129,21 @@ std::size_t command_runner::most_under_way() const {
                     std::max<std::size_t>(most_bytes / (usual_size_ + 1), 8));
 }
 
+bool command_runner::has_room_for(const step& s) const {
+    return waiting_.size() < most_under_way() &&
+           (!returns_values(s.what().what) || values_.has_room());
+}
+
+bool command_runner::skips(const step& s) {
+    batch& all = *s.of;
+    if (all.size >= enough_replies && s.place >= all.least_answered)
+        all.answered = std::min<std::size_t>(all.answered, s.place);
+    return s.place >= all.answered || s.command().size > most_answer;
+}
+
 void command_runner::start(step s) {
     const operation& o = s.what();
-    // Nobody wants the other values of an array that is too large.
-    if (s.command().size > most_answer) return finish_key(s);
+    if (skips(s)) return finish_key(s);
     if (can_gather(o) && !s.leads) {
         crowd& c = crowds_[{o.what, s.name()}];
         if (c.under_way > 0) {
@@ -181,7 +194,7 @@ void command_runner::end_turn(const crowd_name& name) {
 }
 
 void command_runner::go_on() {
-    while (!queue_.empty() && !is_paused_ && waiting_.size() < most_under_way()) {
+    while (!queue_.empty() && !is_paused_ && has_room_for(queue_.front())) {
         step s = std::move(queue_.front());
         queue_.pop_front();
         start(std::move(s));
@@ -212,6 +225,7 @@ void command_runner::send(step s, F request) {
     const auto why = map_->call([&](entry_map& m, steady_time now, auto& out) {
         const auto number = request(s, m, now, out);
         if (!number.has_value()) return std::optional<not_sent>(number.error());
+        if (returns_values(s.what().what)) values_.begin_read(now);
         waiting_.emplace(*number,
                          std::move(s));  // before the call ends: then the answer may come
         return std::optional<not_sent>();
@@ -233,6 +247,8 @@ bool command_runner::on_answer(const entry_answer& a) {
     auto found = waiting_.extract(a.request);
     if (!found) return false;
     step& s = found.mapped();
+    if (returns_values(s.what().what))
+        values_.end_read(a.result == outcome::ok, queue_.size(), node_->now());
     if (a.result != outcome::ok) {
         on_failure(std::move(s), a.result);
     } else if (s.is_write) {
@@ -321,7 +337,9 @@ void command_runner::finish_one(const step& s) {
 void command_runner::finish(const std::shared_ptr<batch>& all) {
     if (--all->left > 0) return;
     std::string replies = std::move(all->tasks.front().reply);
-    for (std::size_t i = 1; i < all->tasks.size(); ++i) replies += all->tasks[i].reply;
+    for (std::size_t i = 1; i < all->answered; ++i) replies += all->tasks[i].reply;
+    for (std::size_t i = all->answered; i < all->tasks.size(); ++i)
+        give_back(all->origin[i], std::move(all->tasks[i].command));
     all->done(std::move(replies));
 }
 

@@ -22,6 +22,7 @@
 #include "kv/engines/dynamo/command_step.hpp"
 #include "kv/engines/dynamo/engine_dynamo.hpp"
 #include "kv/engines/dynamo/entry.hpp"
+#include "kv/engines/dynamo/read_window.hpp"
 #include "kv/engines/engine.hpp"
 #include "kv/engines/operation.hpp"
 
@@ -54,6 +55,9 @@ private:
     void begin(const std::shared_ptr<batch>& all, std::uint32_t place);
     /// Keys at a time. Too many large texts would be too late, and more than may wait for a node.
     [[nodiscard]] std::size_t most_under_way() const;
+    [[nodiscard]] bool has_room_for(const step& s) const;
+    /// Returns whether nobody wants the value of a key: its array is too large, or its batch has enough replies without its command.
+    [[nodiscard]] static bool skips(const step& s);
     void start(step s);
     /// Whether nothing of its command was done for long. The client may have gone.
     [[nodiscard]] bool is_late(const step& s) const;
@@ -93,6 +97,7 @@ private:
     dynamo_engine_options options_;
     std::unordered_map<std::uint64_t, step> waiting_;  // by their requests
     std::deque<step> queue_;
+    read_window values_;
     std::map<crowd_name, crowd> crowds_;
     std::size_t gathered_ = 0;  // that wait in crowds
     coterie::steady_time joined_at_ =

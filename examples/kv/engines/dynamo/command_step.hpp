@@ -62,6 +62,10 @@ struct batch {
     std::optional<std::int64_t> now;  // the cluster time, from the moment at which there is one
     coterie::steady_time began;
     reply_handler done;
+    std::span<operation> origin;     // where the caller had the commands
+    std::size_t least_answered = 1;  // The tasks after these are reads, which may be given back.
+    std::size_t answered = origin.size();  // The tasks after these are given back.
+    std::size_t size = 0;                  // of the values that were read, in bytes
 };
 
 /// What is being done with one key of a command; or of several commands, where these are done by one request.

@@ -22,10 +22,11 @@
 
 namespace kv {
 
-/// Returns whether a command is KV BACKUP for this state, with the number of a backup or without.
+/// Returns whether a command is KV BACKUP for this state. The number of a backup may follow, and then CANCEL.
 [[nodiscard]] inline bool is_backup_order(const words& command, std::string_view state) {
-    return (command.size() == 3 || command.size() == 4) && is_word(command[1], "BACKUP") &&
-           is_word(command[2], state);
+    const bool cancels = command.size() == 5 && is_word(command[4], "CANCEL");
+    return (command.size() == 3 || command.size() == 4 || cancels) &&
+           is_word(command[1], "BACKUP") && is_word(command[2], state);
 }
 
 /// Replies to each order with a part: the number of the backup, the bytes, and the index if it is the last part, or else 0.
@@ -37,11 +38,17 @@ public:
     /// Requires: is_backup_order.
     void administer(const words& command, reply_handler done) {
         std::uint64_t number = 0;
-        if (command.size() == 4) {
+        if (command.size() >= 4) {
             const char* const end = command[3].data() + command[3].size();
             const auto read = std::from_chars(command[3].data(), end, number);
             if (read.ec != std::errc() || read.ptr != end)
                 return done("-ERR expected the number of a backup\r\n");
+        }
+        if (command.size() == 5) {
+            state_->call([&](Replicated& state, auto now, auto& out) {
+                state.cancel_backup(number, now, out);
+            });
+            return done(std::string(ok));
         }
         // The host outlives the clients, so its callbacks must not own them.
         waiting_->emplace(++last_order_, std::move(done));

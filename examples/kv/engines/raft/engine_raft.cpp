@@ -53,6 +53,11 @@ constexpr std::size_t snapshot_after_in_memory = std::size_t{64} << 20;
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
 // Every node keeps the replies to an entry of the log for a while.
 constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
+// Nodes apply all committed entries in one step. So with this many bytes of replies in flight, transactions wait for them.
+constexpr std::size_t most_replies_in_flight = std::size_t{4} << 20;
+// The thread that builds replies also sends heartbeats, so it takes a break after this much work.
+constexpr std::chrono::nanoseconds turn_length = 10ms;
+constexpr std::chrono::nanoseconds longest_break = 50ms;
 constexpr std::int64_t end_of_time = std::numeric_limits<std::int64_t>::max();
 constexpr std::string_view no_first_leader =
     "CLUSTERDOWN no leader yet: nodes with empty disks begin when all nodes run; see kv status";
@@ -67,17 +72,11 @@ constexpr std::string_view store_failed = "IOERR the disk of this node has faile
 constexpr std::string_view unknown_outcome =
     "TIMEOUT no majority has responded; the command may or may not be applied";
 
-/// Whether a command may go through the log beside writes: its reply is short, and nodes keep replies for a while.
-constexpr bool is_short(action a) noexcept {
-    return is_write(a) || a == action::exists || a == action::type || a == action::ttl ||
-           a == action::pttl || a == action::contains || a == action::count;
-}
-
-/// Returns whether the replies to a transaction that writes are likely to fit into `most_logged_replies`.
+/// Returns the likely bytes of the replies to a transaction that writes. It stops counting above `most_logged_replies`.
 ///
 /// Once the transaction is in the log, its writes happen even if a reply is too large. So the node decides before, by the state
 /// that it has. That state may be old, but the values would have to grow to `most_answer` before a read fails.
-bool has_room_for_replies(const keyspace& keys, std::span<const operation> commands) {
+std::size_t estimate_replies(const keyspace& keys, std::span<const operation> commands) {
     std::map<std::string_view, std::size_t> written;  // What the transaction may add to each key.
     std::size_t bytes = 0;
     for (const operation& o : commands) {
@@ -87,15 +86,15 @@ bool has_room_for_replies(const keyspace& keys, std::span<const operation> comma
                 most = std::max(most, o.values[i].size());
             }
         if (o.what == action::insert) written[o.keys.front()] += o.held_bytes();
-        if (is_short(o.what)) continue;
+        if (!returns_values(o.what)) continue;
         const std::string reply = keys.read({&o, 1}, keys.time());
-        if (reply.starts_with('-') && reply.contains(too_large_answer)) return false;
+        if (reply.starts_with('-') && reply.contains(too_large_answer)) return most_answer;
         bytes += reply.size();
         for (const std::string& key : o.keys)
             if (const auto at = written.find(key); at != written.end()) bytes += at->second;
-        if (bytes > most_logged_replies) return false;
+        if (bytes > most_logged_replies) break;
     }
-    return true;
+    return bytes;
 }
 
 /// What has come from clients within one turn of the event loop goes together: one record, one message to each node, one question
@@ -131,9 +130,10 @@ public:
         const bool writes = r.is_transaction
                                 ? std::ranges::any_of(commands, is_write, &operation::what)
                                 : is_write(commands.front().what);
+        // Only reads with short replies go through the log beside writes, since nodes keep those replies for a while.
         const auto goes_along = [&](action next) {
             return r.is_transaction ||
-                   (r.bytes < most_bytes() && (writes ? is_short(next) : !is_write(next)));
+                   (r.bytes < most_bytes() && (writes ? !returns_values(next) : !is_write(next)));
         };
         std::size_t count = 0;
         while (count < commands.size() && goes_along(commands[count].what))
@@ -141,9 +141,10 @@ public:
         r.operations.assign(
             std::make_move_iterator(commands.begin()),
             std::make_move_iterator(commands.begin() + static_cast<std::ptrdiff_t>(count)));
-        if (r.is_transaction && writes && !has_room_for_replies(machine(), r.operations))
-            fail(r, std::string(exec_abort) +
-                        "response too large: at most 16 MB beside writes; nothing was done");
+        r.origin = commands.data();
+        if (r.is_transaction && writes &&
+            std::ranges::any_of(r.operations, returns_values, &operation::what))
+            await_turn(unmeasured_, std::move(r));
         else
             begin(std::move(r), writes);
         return count;
@@ -163,8 +164,9 @@ public:
     }
     [[nodiscard]] status_fields status() const override {
         status_fields fields = orders_.status();
-        fields.emplace_back("waiting", std::to_string(writes_.size() + untimed_.size() +
-                                                      next_.from.size() + reads_.size()));
+        fields.emplace_back("waiting",
+                            std::to_string(writes_.size() + untimed_.size() + next_.from.size() +
+                                           reads_.size() + readable_.size() + unmeasured_.size()));
         fields.emplace_back("under_way", std::to_string(submitted_.size()));
         return fields;
     }
@@ -181,9 +183,10 @@ private:
         steady_time deadline;
         // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
         std::vector<operation> operations{};
-        std::size_t bytes = 0;  // of these
-        std::size_t count = 0;  // of the commands that have gone
-        std::int64_t time = 0;  // of reads that find ended keys: by which they have ended
+        std::size_t bytes = 0;        // of these
+        operation* origin = nullptr;  // where the caller had them
+        std::size_t count = 0;        // of the commands that have gone
+        std::int64_t time = 0;        // of reads that find ended keys: by which they have ended
         bool is_transaction = false;
         std::unique_ptr<scan_step> scan = nullptr;  // a read in place of `operations` and `done`
     };
@@ -230,7 +233,7 @@ private:
             fail(r, *refusal);
         else if (!writes && options_.reads == read_mode::by_lease &&
                  keys_->protocol().read_by_lease(node_->now()).has_value())
-            finish_reads(std::move(r), time_now());
+            await_turn(readable_, std::move(r));
         else
             wait(writes ? writes_ : reads_, std::move(r));
     }
@@ -340,12 +343,87 @@ private:
         return true;
     }
 
-    /// This node's state has all that was done when these came.
-    void finish_reads(request r, std::int64_t now) {
+    // --- replies that may be large, in turns ---
+
+    void await_turn(queue& in, request r) {
+        in.push_back(std::move(r));
+        take_turn();
+    }
+
+    /// Builds replies until a break is due. The work adds up over calls, since many sockets may be ready at once.
+    void take_turn() {
+        if (is_in_turn_ || worked_ >= turn_length) return;
+        is_in_turn_ = true;
+        for (steady_time began = node_->now(); worked_ < turn_length;) {
+            const bool admits = !unmeasured_.empty() && replies_in_flight_ < most_replies_in_flight;
+            if (!admits && readable_.empty()) break;
+            std::size_t bytes = admits ? admit(take_first(unmeasured_)) : 0;
+            if (!readable_.empty()) bytes += finish_reads(take_first(readable_));
+            // Sending a reply is work too, which may come later. So each byte counts as a nanosecond at least.
+            const steady_time ended = node_->now();
+            worked_ += std::max(ended - began, std::chrono::nanoseconds(bytes));
+            began = ended;
+        }
+        is_in_turn_ = false;
+        // One command cannot be split. If it took long, messages and the disk need several turns to catch up.
+        if (worked_ >= turn_length)
+            after(std::min((worked_ - turn_length) / 2, longest_break), &raft_engine::end_break);
+    }
+
+    void end_break() {
+        worked_ = 0ns;
+        take_turn();
+    }
+
+    static request take_first(queue& all) {
+        request first = std::move(all.front());
+        all.pop_front();
+        return first;
+    }
+
+    /// Begins a transaction that writes and returns values, unless they are too large. Returns: the bytes that it has read.
+    std::size_t admit(request r) {
+        const std::size_t bytes = estimate_replies(machine(), r.operations);
+        if (bytes > most_logged_replies) {
+            fail(r, std::string(exec_abort) +
+                        "response too large: at most 16 MB beside writes; nothing was done");
+            return bytes;
+        }
+        replies_in_flight_ += bytes;
+        r.done = [this, bytes, done = std::move(r.done)](std::string replies) mutable {
+            replies_in_flight_ -= bytes;
+            if (!unmeasured_.empty()) after(0ns, &raft_engine::take_turn);
+            done(std::move(replies));
+        };
+        begin(std::move(r), true);
+        return bytes;
+    }
+
+    /// This node's state has all that was done when these came, and so has each later state. Returns: the bytes that it has read.
+    std::size_t finish_reads(request r) {
+        const steady_time began = node_->now();
+        const std::optional<std::int64_t> clock = cluster_time();
+        const std::int64_t now =
+            r.time != 0 ? r.time : clock_.advance(began, clock, machine().time());
+        // Without the cluster time, any key with a deadline may have ended.
+        const std::int64_t latest = clock.has_value() ? now : end_of_time;
+        std::string replies;
+        // On disk, even a short reply may take long.
+        const std::size_t count = machine().read_first(r.operations, now, replies, [&] {
+            return replies.size() >= enough_replies ||
+                   (options_.rows != nullptr && node_->now() - began >= turn_length);
+        });
+        for (std::size_t i = count; i < r.operations.size(); ++i)
+            give_back(r.origin[i], std::move(r.operations[i]));
+        r.operations.resize(count);
+        const std::size_t bytes = replies.size();
+        reply_unless_ended(std::move(r), std::move(replies), now, latest);
+        return bytes;
+    }
+
+    void reply_unless_ended(request r, std::string replies, std::int64_t now, std::int64_t latest) {
         key_page page;
         if (r.scan != nullptr) page = machine().scan(r.scan->cursor, r.scan->count);
-        // Without the cluster time, any key with a deadline may have ended.
-        const std::int64_t latest = cluster_time().has_value() ? now : end_of_time;
         const auto has_ended = [&](const std::string& key) {
             return machine().has_ended(key, latest);
         };
@@ -355,7 +433,6 @@ private:
             r.time = now;
             return wait(writes_, std::move(r));
         }
-        std::string replies = machine().read(r.operations, now);
         // A row that cannot be read looks like a missing key.
         if (options_.rows != nullptr && !options_.rows->failure().empty())
             return fail(r, store_failed);
@@ -384,7 +461,7 @@ private:
                     if (e.what == e.lost) {
                         fail(r, unknown_outcome);
                     } else if (r.time != 0) {
-                        finish_reads(std::move(r), r.time);
+                        await_turn(readable_, std::move(r));
                     } else {
                         std::string replies;
                         for (std::size_t i = begin; i < end; ++i) replies += e.answer[i];
@@ -396,8 +473,8 @@ private:
             }
             case event_kind::readable:
                 if (auto found = asked_.extract(e.number)) {
-                    const std::int64_t now = time_now();
-                    for (request& r : found.mapped()) finish_reads(std::move(r), now);
+                    std::ranges::move(found.mapped(), std::back_inserter(readable_));
+                    take_turn();
                 }
                 break;
             case event_kind::read_failed:
@@ -425,7 +502,8 @@ private:
         send();
         const steady_time now = node_->now();
         const std::optional<std::string> refusal = founding_.refusal();
-        std::vector<request> unsent, sent, untimed;
+        std::vector<request> unsent, sent, untimed, unmeasured;
+        take_late(unmeasured_, now, unmeasured);
         take_late(untimed_, now, untimed);
         for (const request& r : untimed) waiting_bytes_ -= r.bytes;
         take_late(writes_, refusal.has_value() ? steady_time::max() : now, unsent);
@@ -448,6 +526,7 @@ private:
         for (request& r : unsent) fail(r, refusal.has_value() ? *refusal : explain_wait());
         for (request& r : sent) fail(r, unknown_outcome);
         for (request& r : untimed) fail(r, no_cluster_time);
+        for (request& r : unmeasured) fail(r, "BUSY too many transactions have large replies");
     }
 
     /// Returns the error for a command that no leader has taken in time.
@@ -487,6 +566,13 @@ private:
     bool is_full_ = false;  // Then requests go alone, so that a DEL is not refused with a SET.
     std::map<std::uint64_t, queue> submitted_;
     std::map<std::uint64_t, queue> asked_;
+
+    // What waits for its turn: reads that a leader has confirmed, and transactions that write and return values.
+    queue readable_;
+    queue unmeasured_;
+    std::size_t replies_in_flight_ = 0;  // bytes, of the transactions that were admitted
+    std::chrono::nanoseconds worked_{};  // since the last break
+    bool is_in_turn_ = false;
 };
 
 }  // namespace

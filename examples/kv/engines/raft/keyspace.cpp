@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/callback.hpp>
 #include <coterie/core/wire.hpp>
 
 #include "kv/engines/operation.hpp"
@@ -55,6 +56,12 @@ void keyspace::prefetch_in_memory(std::span<const operation> commands) const {
 
 std::string keyspace::read(std::span<const operation> commands, std::int64_t now) const {
     std::string replies;
+    read_first(commands, now, replies, [] { return false; });
+    return replies;
+}
+
+std::size_t keyspace::read_first(std::span<const operation> commands, std::int64_t now,
+                                 std::string& replies, coterie::callback<bool()> is_enough) const {
     // Growing in steps would allocate several times for a pipeline.
     constexpr std::size_t usual_reply = 128;
     replies.reserve(commands.size() * usual_reply);
@@ -65,8 +72,9 @@ std::string keyspace::read(std::span<const operation> commands, std::int64_t now
         // Outside a transaction, a session passes only a few reads at a time. One that has failed need not fail the others.
         if (!o.is_in_transaction) room = most_answer - std::min(most_answer, replies.size());
         read(o, now, room, replies);
+        if (!o.is_in_transaction && is_enough()) return i + 1;
     }
-    return replies;
+    return commands.size();
 }
 
 /// `room` is the bytes that values may still take. A reply that fails uses it up, so that the work is bounded too.

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <coterie/consensus/state_store.hpp>
+#include <coterie/core/callback.hpp>
 #include <coterie/core/wire.hpp>
 
 #include "kv/engines/engine.hpp"
@@ -101,6 +102,10 @@ public:
     /// Returns the replies to commands that change nothing; TTL counts from `now`. A reply that would take them above
     /// `most_answer` is an error. In a transaction, so is each later reply with a value. Requires: no command is a write.
     [[nodiscard]] std::string read(std::span<const operation> commands, std::int64_t now) const;
+    /// Appends the replies to the first commands: to one, or to a whole transaction, and to more until `is_enough()`. Returns: how
+    /// many they are.
+    std::size_t read_first(std::span<const operation> commands, std::int64_t now,
+                           std::string& replies, coterie::callback<bool()> is_enough) const;
     /// Returns one step of a scan: see scan_order.hpp.
     [[nodiscard]] key_page scan(std::uint64_t cursor, std::size_t count) const {
         return table().scan(cursor, count);

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: BSL-1.0
+#pragma once
+
+// Limits the values that the engine dynamo fetches at a time, as TCP's slow start does.
+//
+// Nobody knows the size of a value before it is read. A sudden burst of reads therefore begins with a few, and doubles with each
+// round trip. By then the first values have told how many may follow.
+
+#include <chrono>
+#include <cstddef>
+
+#include <coterie/core/clock.hpp>
+
+namespace kv::dynamo {
+
+class read_window {
+public:
+    [[nodiscard]] bool has_room() const { return in_flight_ < size_; }
+
+    void begin_read(coterie::steady_time now) {
+        if (now >= valid_until_) size_ = first_size;
+        ++in_flight_;
+        if (is_in_use()) valid_until_ = now + lifetime;
+    }
+
+    /// A read without a quorum says nothing about sizes, and the others should not fail one window after another.
+    void end_read(bool has_value, std::size_t queued, coterie::steady_time now) {
+        if (is_in_use()) {
+            size_ += has_value ? 1 : queued;
+            valid_until_ = now + lifetime;
+        }
+        --in_flight_;
+    }
+
+private:
+    static constexpr std::size_t first_size = 16;
+    static constexpr std::chrono::seconds lifetime{1};  // of a window that is not in use
+
+    [[nodiscard]] bool is_in_use() const { return 2 * in_flight_ >= size_; }
+
+    std::size_t size_ = first_size;
+    std::size_t in_flight_ = 0;
+    coterie::steady_time valid_until_ = coterie::steady_time::min();
+};
+
+}  // namespace kv::dynamo
