@@ -8,12 +8,14 @@
 #include <string>
 #include <vector>
 
+#include <coterie/consensus/backup.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/raft_notice.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/replicated.hpp>
+#include <coterie/consensus/verify.hpp>
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
@@ -32,9 +34,9 @@ using consensus::raft_errc;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-template <class Value, class Make>
+template <class Value, class Cause = raft_errc, class Make>
 std::string error_of(operated_cluster& c, Make make) {
-    const auto result = c.result_of<call_result<Value, raft_errc>>(make);
+    const auto result = c.result_of<call_result<Value, Cause>>(make);
     return result.has_value() ? "" : to_string(result.error());
 }
 
@@ -61,6 +63,10 @@ void check_knows_removal(operated_cluster& c, const std::string& name) {
           removed);
     CHECK(error_of<std::string>(c, [&](auto done) { c.on(name).leader(seconds(1), done); }) ==
           removed);
+    const auto back_up = [&](auto done) { c.on(name).backup(seconds(1), done); };
+    CHECK((error_of<consensus::backup_part, consensus::backup_errc>(c, back_up)) == removed);
+    const auto verify = [&](auto done) { c.on(name).verify_replicas(seconds(1), done); };
+    CHECK((error_of<consensus::verification, consensus::verify_errc>(c, verify)) == removed);
     CHECK(change_on(c, name, change_kind::add_voter, name) == removed);
     CHECK(c.why_not_ready(name, seconds(1)) == "log: this node was removed from its cluster");
 }

@@ -214,12 +214,12 @@ TEST_CASE("members are added and removed, and leaders hand over") {
     const trace::node_id other = (first + 1) % 3;
     const std::string other_name = "n" + std::to_string(other + 1);
     CHECK(nodes.ask(3, {"GET", "a"}).starts_with("-CLUSTERDOWN this node is no member"));
-    CHECK(nodes.administer(other, {"KV", "ADD", "n4"}) ==
+    CHECK(nodes.administer(other, {"KV", "TRANSFER", other_name}) ==
           "-NOTLEADER " + name + " leads: ask that node\r\n");
     CHECK(nodes.administer(first, {"KV", "ADD", "n4"}) ==
           "-ERR n4: expected a node that runs; see KV NODES\r\n");
-    nodes.meet(first, "n4");
-    CHECK(nodes.administer(first, {"KV", "ADD", "n4"}) == "+OK\r\n");
+    nodes.meet(other, "n4");
+    CHECK(nodes.administer(other, {"KV", "ADD", "n4"}) == "+OK\r\n");
     nodes.world.run_for(1s);
     CHECK(nodes.ask(3, {"SET", "a", "1"}) == "+OK\r\n");
     CHECK(nodes.field(3, "voters") == "n1 n2 n3 n4");
@@ -233,7 +233,8 @@ TEST_CASE("members are added and removed, and leaders hand over") {
     CHECK(nodes.administer(other, {"KV", "REMOVE", name}) == "+OK\r\n");
     nodes.world.run_for(3s);
     CHECK(nodes.ask(other, {"GET", "a"}) == "$1\r\n1\r\n");
-    CHECK(nodes.ask(first, {"GET", "a"}).starts_with("-"));
+    CHECK(nodes.ask(first, {"GET", "a"})
+              .starts_with("-CLUSTERDOWN this node is no member: it was removed"));
 }
 
 TEST_CASE("the first command to a founder with an empty disk is told what has happened") {

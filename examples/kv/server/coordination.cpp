@@ -211,8 +211,8 @@ private:
 
     [[nodiscard]] bool has_followed(const membership& m) const {
         const auto& own = log().members();
-        if (m.leader != node_->name()) return log().leader() != node_->name();
-        return log().leader() == node_->name() && !own.is_joint() && own.learners.empty() &&
+        if (!m.contains(node_->name())) return log().leader() != node_->name();
+        return log().leader() == m.leader && !own.is_joint() && own.learners.empty() &&
                std::ranges::is_permutation(own.voters, m.voters);
     }
 

@@ -261,6 +261,7 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::backup(steady_time now, output& out)
     -> expected<std::uint64_t, backup_errc> {
     if (stopped_by_) return unexpected(backup_errc::node_stopped);
+    if (raft_.is_removed()) return unexpected(backup_errc::removed);
     if (tasks_.all.size() >= most_tasks) return unexpected(backup_errc::busy);
     const result<std::uint64_t> confirmation = raft_.read(now, out);
     if (!confirmation.has_value())

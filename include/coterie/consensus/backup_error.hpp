@@ -21,7 +21,7 @@ enum class backup_errc : std::uint8_t {
     node_stopped,
     /// The writes have outpaced the reader of the backup. To do: read faster, or raise `max_catch_up_bytes`.
     too_slow,
-    /// The backup was cancelled, nobody read it for a minute, or the leader has replaced this node's state. To do: begin again.
+    /// The backup was cancelled, nobody read it for a minute, or this node's state or version was replaced. To do: begin again.
     interrupted,
     // Of a restore.
     /// The bytes do not begin as a backup does. To do: check the path.
@@ -44,6 +44,9 @@ enum class backup_errc : std::uint8_t {
     storage,
     /// The sleeper was cancelled. To do: nothing.
     cancelled,
+    // Of a backup too.
+    /// This node was removed from its cluster. To do: ask a member.
+    removed,
 };
 
 [[nodiscard]] constexpr const char* describe(backup_errc code) noexcept {
@@ -63,6 +66,7 @@ enum class backup_errc : std::uint8_t {
         case backup_errc::bad_identity: return "invalid first voters";
         case backup_errc::storage: return "storage error";
         case backup_errc::cancelled: return "cancelled";
+        case backup_errc::removed: return "this node was removed from its cluster";
     }
     return "unknown backup error";
 }

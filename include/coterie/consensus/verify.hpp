@@ -48,6 +48,8 @@ enum class verify_errc : std::uint8_t {
     no_cluster_id,
     /// No finished comparison has this number. To do: take the result once, within a minute of its event.
     unknown_request,
+    /// This node was removed from its cluster. To do: ask a member.
+    removed,
 };
 
 [[nodiscard]] constexpr const char* describe(verify_errc code) noexcept {
@@ -58,6 +60,7 @@ enum class verify_errc : std::uint8_t {
         case verify_errc::no_cluster_id:
             return "the cluster has no id yet; start and upgrade all members";
         case verify_errc::unknown_request: return "no such comparison";
+        case verify_errc::removed: return "this node was removed from its cluster";
     }
     return "unknown verify error";
 }
@@ -165,6 +168,7 @@ private:
         }
         if (is_told_) return result.has_value() && now < this->wake_at;
         if (r.stopped_by_) return tell(unexpected(verify_errc::node_stopped), now, out);
+        if (r.raft_.is_removed()) return tell(unexpected(verify_errc::removed), now, out);
         // This node has skipped entries, and responses may be among them.
         if (std::exchange(this->is_state_replaced, false)) begin(now);
         if (index_ == 0) return ask(r, now, out);

@@ -582,6 +582,7 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     coterie::consensus::replicated_options limits;
     limits.raft.election_timeout = options.election_timeout;
     limits.raft.heartbeat_interval = options.election_timeout / 10;
+    limits.raft.priority = options.priority;
     limits.max_state_bytes = options.max_state_bytes;
     if (options.rows == nullptr) limits.snapshot_after_bytes = snapshot_after_in_memory;
     const bool founds = is_founded(options.founding);

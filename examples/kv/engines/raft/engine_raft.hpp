@@ -52,6 +52,7 @@ struct raft_engine_options {
     std::function<void(const std::string&)> on_failure = [](const std::string&) {};
     /// Returns the bytes that have come from other nodes, for the status.
     std::function<std::uint64_t()> bytes_received = [] { return 0; };
+    std::uint32_t priority = 0;  ///< see raft_options
 };
 
 /// Adds its protocols to the node. Errors: those of host::add.

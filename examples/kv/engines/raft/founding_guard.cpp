@@ -117,6 +117,7 @@ void founding_guard::save() {
 
 // A node that was added later does not know its members at first after a restart, but it has entries.
 bool founding_guard::is_member() const {
+    if (log().is_removed()) return false;
     const coterie::consensus::configuration& members = log().members();
     return state_ == founding_state::undecided || members.contains(node_->name()) ||
            (members.voters.empty() && has_entries(log()));
@@ -128,6 +129,10 @@ std::optional<std::string> founding_guard::refusal() const {
     if (is_member()) return std::nullopt;
     if (!has_entries(log()) && node_->now() < counted_until_)
         return "CLUSTERDOWN this node has come back with an empty disk: " + replace_orders(name);
+    if (log().is_removed())
+        return "CLUSTERDOWN this node is no member: it was removed; stop it, or call kv members "
+               "add " +
+               name;
     return "CLUSTERDOWN this node is no member; call kv members add " + name;
 }
 

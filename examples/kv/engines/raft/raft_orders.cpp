@@ -2,7 +2,7 @@
 #include "kv/engines/raft/raft_orders.hpp"
 
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,13 +27,15 @@ namespace kv {
 
 using coterie::consensus::raft_errc;
 
+std::string raft_orders::reply_of(std::string_view error) {
+    std::string reply(error.empty() ? ok : "");
+    if (!error.empty()) append_error(reply, error);
+    return reply;
+}
+
 void raft_orders::administer(const words& command, reply_handler done) {
     using coterie::consensus::change_kind;
-    const auto answer = [&](std::string_view error) {
-        std::string reply(error.empty() ? ok : "");
-        if (!error.empty()) append_error(reply, error);
-        done(std::move(reply));
-    };
+    const auto answer = [&](std::string_view error) { done(reply_of(error)); };
     if (founding_->state() == founding_state::mistaken)
         return answer("ERR " + describe_mistake(node_->name()));
     if (command.size() >= 2 && is_word(command[1], "FORCE")) return answer(force(command));
@@ -49,30 +51,29 @@ void raft_orders::administer(const words& command, reply_handler done) {
             "VERIFY");
     const std::string& node = command[2];
     // A name that nobody has would count as a voter that never answers.
-    if (adds && log().leader() == node_->name() && !reachable_.contains(node))
+    if (adds && node != node_->name() && !reachable_.contains(node))
         return answer("ERR " + node + ": expected a node that runs; see KV NODES");
-    order o;
-    o.deadline = node_->now() + options_->timeout;
-    const std::optional<raft_errc> refused = keys_->call(
-        [&](shared_keys& k, coterie::steady_time now, auto& out) -> std::optional<raft_errc> {
-            if (transfers) {
-                const auto begun = k.with_log(
-                    now, out, [&](auto& log) { return log.transfer_to(node, now, out); });
-                if (!begun.has_value()) return begun.error();
-                o.successor = node;
-            } else {
-                const auto begun = k.change_member(
-                    adds ? change_kind::add_voter : change_kind::remove, node, now, out);
-                if (!begun.has_value()) return begun.error();
-                o.change = *begun;
-            }
-            if (node == log().leader() && transfers) return std::nullopt;
-            // Before the call ends: then the event may come.
-            o.done = std::move(done);
-            orders_.push_back(std::move(o));
-            return std::nullopt;
-        });
-    if (done) answer(refused.has_value() ? explain(*refused, node) : "");
+
+    orders_->emplace(++last_order_, order{std::move(done), adds ? node : ""});
+    const auto finish = [this, node, number = last_order_,
+                         orders = std::weak_ptr(orders_)](const auto& result) {
+        if (orders.expired()) return;
+        if (result.has_value()) return finish_order(number, "");
+        if (result.error().is_indeterminate)
+            return finish_order(number, "TIMEOUT it may still be done: see KV STATUS");
+        const raft_errc waited_for =
+            log().leader().empty() ? raft_errc::not_leader : raft_errc::change_pending;
+        finish_order(number, explain(result.error().cause.value_or(waited_for), node));
+    };
+    if (transfers)
+        keys_->transfer_to(node, options_->timeout, finish);
+    else
+        keys_->change_member(adds ? change_kind::add_voter : change_kind::remove, node,
+                             options_->timeout, finish);
+}
+
+void raft_orders::finish_order(std::uint64_t number, std::string_view error) {
+    if (auto found = orders_->extract(number)) found.mapped().done(reply_of(error));
 }
 
 // Returns the error, or an empty string.
@@ -119,14 +120,14 @@ void raft_orders::hear(const shared_keys::event& e) {
             std::erase_if(lost_disks_, [&](const auto& n) { return !log().members().counts(n); });
             std::erase_if(reverted_logs_,
                           [&](const auto& n) { return !log().members().contains(n); });
-            return finish_orders(e);
+            return finish_additions();
         case coterie::consensus::replicated_event_kind::leader_changed:
             // The next leader finds out for itself which disks are lost.
             if (!e.node.empty()) {
                 lost_disks_.clear();
                 refused_leader_.clear();
             }
-            return finish_orders(e);
+            return;
         case coterie::consensus::replicated_event_kind::disk_lost:
             if (lost_disks_.insert(e.node).second)
                 options_->tell(e.node +
@@ -166,17 +167,12 @@ void raft_orders::hear(const shared_keys::event& e) {
     }
 }
 
-void raft_orders::finish_orders(const shared_keys::event& e) {
-    std::vector<std::pair<reply_handler, bool>> done;
-    std::erase_if(orders_, [&](order& o) {
-        const bool is_over = e.what == e.leader_changed ? !e.node.empty() && !o.successor.empty()
-                                                        : o.change != 0 && o.change <= e.number;
-        if (is_over)
-            done.emplace_back(std::move(o.done), o.successor.empty() || o.successor == e.node);
-        return is_over;
-    });
-    for (auto& [reply, is_right] : done)
-        reply(is_right ? std::string(ok) : "-ERR " + e.node + " leads now\r\n");
+// KV ADD does not wait until the node has caught up, which may take longer than any timeout.
+void raft_orders::finish_additions() {
+    std::vector<std::uint64_t> added;
+    for (const auto& [number, o] : *orders_)
+        if (log().members().is_voter(o.new_voter)) added.push_back(number);
+    for (const std::uint64_t number : added) finish_order(number, "");
 }
 
 void raft_orders::look_after() {
@@ -186,11 +182,6 @@ void raft_orders::look_after() {
     if (!lost_disks_.empty())
         for (const auto& f : log().status().followers)
             if (f.matched > 0) lost_disks_.erase(f.node);
-    std::vector<order> late;
-    for (order& o : orders_)
-        if (o.deadline <= now) late.push_back(std::move(o));
-    std::erase_if(orders_, [&](const order& o) { return o.deadline <= now; });
-    for (order& o : late) o.done("-TIMEOUT it may still be done: see KV STATUS\r\n");
 }
 
 name_list raft_orders::other_clusters() const {

@@ -5,9 +5,10 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
-#include <vector>
+#include <string_view>
 
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/core/clock.hpp>
@@ -46,22 +47,22 @@ public:
 
     /// Takes each event of the log.
     void hear(const shared_keys::event& e);
-    /// Answers the orders that take too long. Call it ten times a second.
+    /// Forgets the warnings that are outdated. Call it ten times a second.
     void look_after();
 
 private:
     struct order {
         reply_handler done;
-        coterie::steady_time deadline;
-        std::uint64_t change = 0;  // the entry of a change of members
-        std::string successor;     // or who is to lead
+        std::string new_voter;  // of KV ADD
     };
 
     [[nodiscard]] const shared_keys::raft_type& log() const { return keys_->protocol().log(); }
     [[nodiscard]] std::string force(const words& command);
     [[nodiscard]] std::string explain(coterie::consensus::raft_errc refusal,
                                       const std::string& node) const;
-    void finish_orders(const shared_keys::event& e);
+    [[nodiscard]] static std::string reply_of(std::string_view error);
+    void finish_order(std::uint64_t number, std::string_view error);
+    void finish_additions();
 
     coterie::host* node_;
     coterie::hosted<shared_keys>* keys_;
@@ -69,7 +70,10 @@ private:
     const raft_engine_options* options_;
     backup_orders<shared_keys> backups_;
     verify_orders comparisons_;
-    std::vector<order> orders_;
+    // The host outlives the clients, so its callbacks must not own them.
+    std::shared_ptr<std::map<std::uint64_t, order>> orders_ =
+        std::make_shared<std::map<std::uint64_t, order>>();
+    std::uint64_t last_order_ = 0;
     std::set<std::string> reachable_;
     std::set<std::string> lost_disks_;
     std::set<std::string> reverted_logs_;
