@@ -39,6 +39,7 @@ set(slow_files
     consensus/notices
     consensus/priorities
     consensus/calls
+    consensus/failed_reads
     consensus/large_commands
     consensus/operators_mistakes
     consensus/options

@@ -317,12 +317,14 @@ TEST_CASE("each read ends when the state's store fails") {
     const auto read = [&](const auto& /*written*/) {
         if (--open_commands == 30) disk.is_failing = true;
         ++open_reads;
-        names.read([&](const auto& state) {
-            --open_reads;
-            if (state.has_value()) return;
-            ++failed_reads;
-            CHECK(state.error() == raft_errc::storage_failed);
-        });
+        names.read(
+            [](const stored_names&) {}, no_limit,
+            [&](const auto& state) {
+                --open_reads;
+                if (state.has_value()) return;
+                ++failed_reads;
+                CHECK(state.error().cause.value_or(raft_errc::lost) == raft_errc::storage_failed);
+            });
     };
     // These commands are committed at once and applied in slices, so reads are confirmed long before they are allowed.
     for (int i = 0; i < 100; ++i) names.submit(std::string(50'000, 'x'), read);

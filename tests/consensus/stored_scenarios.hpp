@@ -130,14 +130,16 @@ public:
     }
     void begin_read(trace::node_id id, const std::string& key) {
         const auto call = invoke({check::key_value_call::get, key});
-        const auto take = [this, call, key](auto machine) {
-            if constexpr (requires { (*machine)->rows.failure(); }) {
-                if (!machine.has_value()) return;
-                const std::optional<std::string> value = (*machine)->rows.get(key);
-                if ((*machine)->rows.failure().empty()) complete(call, value.value_or(""), "reads");
-            }
+        const auto value_of = [key](const auto& machine) {
+            return machine.rows.get(key).value_or("");
         };
-        this->with(id, [&](auto& h) { h.read(take); });
+        const auto take = [this, call](const auto& value) {
+            if (value.has_value()) complete(call, *value, "reads");
+        };
+        this->with(id, [&](auto& h) {
+            if constexpr (requires { h.protocol().machine().rows.failure(); })
+                h.read(value_of, std::chrono::seconds(5), take);
+        });
     }
     void check_history() const {
         const check::verdict verdict = check::linearizable(history_, check::key_value_model());

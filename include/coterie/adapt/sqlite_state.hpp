@@ -93,6 +93,7 @@ private:
         return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
     }
     bool is_reader_ok() const {
+        if (!failure().empty()) fail(failure());  // Each refused read counts.
         if (const auto& error = parts_->reader->error()) fail(to_string(*error));
         return failure().empty();
     }
@@ -142,7 +143,7 @@ inline expected<sqlite_state, sqlite_error> sqlite_state::open(
 }
 
 inline std::optional<std::string> sqlite_state::get(std::string_view key) const {
-    if (!failure().empty()) return std::nullopt;
+    if (!is_reader_ok()) return std::nullopt;
     const parts& p = *parts_;
     const auto in_file = [&] {
         std::optional<std::string> value = p.reader->get(key);
@@ -154,7 +155,7 @@ inline std::optional<std::string> sqlite_state::get(std::string_view key) const 
 }
 
 inline void sqlite_state::scan(std::string_view from, visitor visit) const {
-    if (!failure().empty()) return;
+    if (!is_reader_ok()) return;
     const parts& p = *parts_;
     const auto in_file = [&](const auto& visit_row) {
         p.reader->scan(from, visit_row);

@@ -46,7 +46,7 @@ struct store_progress {
 /// An ordered map of byte strings that `replicated` checkpoints, and sends to followers.
 ///
 /// A failure is sticky: `failure()` names it, reads find nothing and writes do nothing. `replicated` then withholds the
-/// results of the affected commands and stops the node. Thread safety: none.
+/// results of the affected commands and queries, and stops the node. Thread safety: none.
 class state_store {
 public:
     /// Gets a key and its value, which are valid during the call. Returns false to end the scan.
@@ -56,7 +56,7 @@ public:
     state_store& operator=(const state_store&) = delete;
     virtual ~state_store() = default;
 
-    /// Returns the value of a key, if it has one. Outside `apply`, check `failure()` before you trust a missing value.
+    /// Returns the value of a key, if it has one. After a failure it finds nothing.
     [[nodiscard]] virtual std::optional<std::string> get(std::string_view key) const = 0;
     /// Visits the rows from the key `from` on, in the order of unsigned bytes. `visit` must not call the store.
     virtual void scan(std::string_view from, visitor visit) const = 0;
@@ -80,15 +80,17 @@ public:
     }
     /// Returns the first error of the storage engine, or an empty string.
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+    /// Returns a count that is 0 until the first error, and then grows with each refused read.
+    [[nodiscard]] std::uint64_t failed_accesses() const noexcept { return failures_; }
 
 protected:
     state_store() = default;
     state_store(state_store&&) noexcept = default;
     state_store& operator=(state_store&&) noexcept = default;
 
-    /// Records an error.
+    /// Records an error. Call it again for each read that is refused afterwards.
     void fail(std::string why) const {
-        if (failure_.empty()) failure_ = std::move(why);
+        if (failures_++ == 0) failure_ = why.empty() ? "unknown error" : std::move(why);
     }
 
 private:
@@ -122,6 +124,7 @@ private:
     virtual store_progress poll() = 0;
 
     mutable std::string failure_;
+    mutable std::uint64_t failures_ = 0;
     std::vector<row_change> changes_;  // For the followers that are getting the rows.
     detail::row_digest digest_;
     std::uint64_t prefetches_ = 0;

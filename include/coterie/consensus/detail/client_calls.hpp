@@ -51,6 +51,18 @@ private:
     typename Machine::command command_;
 };
 
+template <class M>
+concept has_store = requires(M& m) { m.store()->failed_accesses(); };
+
+/// Returns `state_store::failed_accesses()`, or 0 without a store. A machine need not have a const `store()`, which changes nothing.
+template <class Machine>
+[[nodiscard]] std::uint64_t store_failures([[maybe_unused]] const Machine& machine) {
+    if constexpr (has_store<Machine>)
+        if (const auto* store = const_cast<Machine&>(machine).store())
+            return store->failed_accesses();
+    return 0;
+}
+
 /// A reference into the state would not outlive the next command, so the result is a value.
 template <class Machine, class Query>
 using query_value = std::remove_cvref_t<std::invoke_result_t<Query&, const Machine&>>;
@@ -78,7 +90,7 @@ public:
         return this->not_applied(call_code_of(why), why);
     }
 
-    std::optional<typename read_call::result> take(const auto& hosted, const auto& e) {
+    std::optional<typename read_call::result> take(auto& hosted, const auto& e) {
         const auto& state = hosted.protocol();
         if (const std::optional<raft_errc> why = state.stopped_by())
             return this->not_applied(call_errc::stopped, *why);
@@ -86,12 +98,17 @@ public:
             return this->not_applied(call_errc::failed, raft_errc::removed);
         if (e.what == e.read_failed)
             return this->not_applied(call_errc::failed, raft_errc::no_leader);
+        std::optional<typename read_call::result> found;
         if constexpr (std::is_void_v<query_value<Machine, Query>>) {
             query_(state.machine());
-            return typename read_call::result();
+            found.emplace();
         } else {
-            return typename read_call::result(std::in_place, query_(state.machine()));
+            found.emplace(std::in_place, query_(state.machine()));
         }
+        if (store_failures(state.machine()) == 0) return found;
+        // To the query, a row that could not be read has looked like a missing one. The tick stops the node.
+        hosted.call([](auto& failed, steady_time now, auto& out) { failed.tick(now, out); });
+        return this->not_applied(call_errc::stopped, raft_errc::storage_failed);
     }
 
 private:

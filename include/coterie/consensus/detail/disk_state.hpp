@@ -56,7 +56,7 @@ public:
     void receive(R& r, const std::string& from, const typename R::message& m, steady_time now,
                  typename R::output& out);
 
-    /// The header holds recent results, so the store would never open again with one that does not decode.
+    /// Finds the usual result that does not decode before it is acknowledged, and names the cure. `commit` finds all others.
     template <class R, class Answer>
     void check_answer(R& r, const Answer& a) const {
         if constexpr (coterie::detail::holds_protobuf<Answer>) {
@@ -439,6 +439,8 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
 template <class R>
 void disk_state::commit(R& r) {
     const std::vector<std::byte> header = encode_header(header_of(r));
+    // The store would never open again with such a header. One check for each commit costs less than one for each result.
+    if (!decode_header<R>(header)) return store_of(r).fail("a result of apply does not decode");
     store_of(r).commit(r.raft_.applied(), header);
     header_bytes_ = header.size();
     uncommitted_bytes_ = 0;
