@@ -110,6 +110,49 @@ TEST_CASE("a restore ends the lease, so that no lock that was given back returns
     CHECK_FALSE(s.last(s.lock("gate")).is_restored);
 }
 
+TEST_CASE("after a jump, watches list again and no lost revision passes a compare-and-set") {
+    scripted_store s;
+    s.change(put("s/kept", "backup"));
+    const std::uint64_t kept = s.keys.revision();
+    coordination::keyspace backup = s.keys;
+    const auto watch = s.call(&client::watch, all_below("s/"), 0U);
+    s.change(put("s/a", "lost"));
+    const std::uint64_t gone = s.keys.revision();
+    REQUIRE(backup.skip_revisions(1'000));
+    s.restart_with(backup);
+    s.run_for(seconds(5));
+    CHECK(s.last(watch).what == listed);
+    CHECK(s.last(watch).keys.size() == 1);
+    s.change(put("s/a", "new"));
+    const auto has_revision = [&](const std::string& key, std::uint64_t revision) {
+        const request compare{.what = request::commit, .changes = {.when = {{key, revision}}}};
+        return s.keys.apply(compare).error == coordination::store_errc::none;
+    };
+    CHECK(has_revision("s/kept", kept));
+    CHECK_FALSE(has_revision("s/a", gone));
+}
+
+// This store names no cluster, so the client knows as little as one of 0.3.0.
+TEST_CASE("after a jump, nobody renews the locks of the backup, and they last until they expire") {
+    scripted_store s;
+    const auto given_back = s.lock("door");
+    const auto held = s.lock("window");
+    coordination::keyspace backup = s.keys;
+    s.end(given_back);
+    const auto before = s.last(s.lock("gate")).token;
+    REQUIRE(backup.skip_revisions(1'000));
+    s.restart_with(backup);
+    s.run_for(seconds(25));
+    CHECK(s.last(held).what == lost);
+    const auto again = s.lock("door");
+    CHECK(s.events(again).empty());
+    for (const auto& [number, lease] : backup.leases())
+        s.keys.apply({.what = request::expire, .lease = number, .revision = lease.renewals});
+    s.run_for(seconds(1));
+    CHECK(s.last(again).what == acquired);
+    CHECK(s.last(again).token > before);
+}
+
 TEST_CASE("a lease ends when another cluster renews it, but not when a server names none") {
     scripted_store s;
     const auto held = s.lock("door");

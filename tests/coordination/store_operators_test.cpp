@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 //
 // Operators stop, upgrade, repair, resize and restore a store on Raft, and stop its clients, among the usual faults.
-// No acknowledged transaction is lost, a lock has one holder, its tokens rise, and watches end with the store's keys.
+// No acknowledged transaction is lost, a lock has one holder, its tokens rise also across restores, and watches end
+// with the store's keys.
 
 #include <algorithm>
 #include <array>
@@ -38,6 +39,7 @@
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/test.hpp>
+#include <coterie/sim/world.hpp>
 
 #include "support/catch.hpp"
 #include "support/has_substring.hpp"
@@ -66,9 +68,10 @@ struct coverage {
     std::uint64_t commits = 0;
     std::uint64_t locks = 0;
     std::uint64_t stopped_holders = 0;
+    std::uint64_t locks_after_jumps = 0;
 };
 
-/// What clients were told. A restore sets it back to its value at the start of the backup.
+/// What clients were told. A restore sets the keys back to the start of the backup, and without a jump the token too.
 struct acknowledged {
     std::set<std::string> keys;
     std::uint64_t token = 0;
@@ -82,6 +85,8 @@ public:
         waits_for_leases = bernoulli(random, 0.3);
         for (const fault_kind kind : drawn_actions)
             if (bernoulli(random, 0.35)) unused_.insert(kind);
+        // A jump ends the old leases, so that mutant shows only without one.
+        jumps = bernoulli(random, 0.8) && !test::is_mutant("operated_restore_keeps_lease");
 
         sim::procedures& steps = run.operators.steps;
         steps.allows = [this](const sim::fault& f) { return allows(f.kind); };
@@ -103,6 +108,11 @@ public:
     bool has_served = false;
     /// Whether a restore waits until the old leases have ended, as the manual asks.
     bool waits_for_leases = false;
+    /// Whether a restore raises the revision. That of 0.3.0 does not.
+    bool jumps = true;
+    /// The highest revision that was acknowledged, and its value at the last restore with a jump.
+    std::uint64_t revision = 0;
+    std::uint64_t revision_before_jump = 0;
 
 private:
     static hosted_keys& keys_of(host& node) {
@@ -144,6 +154,7 @@ private:
             if (!part || !run_.expect(part->is_last, "the backup has several parts")) return;
             backup_.assign(part->bytes.begin(), part->bytes.end());
             backed_up_ = before;
+            revision_unknown_to_backup_ = 0;
             done();
         };
         run_.operators.for_each_host([&](host& node) {
@@ -154,7 +165,11 @@ private:
     void restore(sim::node& n, const sim::step_done& done) {
         if (epoch == run_.operators.completed(fault_kind::restore)) {
             ++epoch;
-            model = backed_up_;
+            model.keys = backed_up_.keys;
+            if (jumps) revision_before_jump = revision;
+            if (!jumps) model.token = backed_up_.token;
+            const std::uint64_t usual = consensus::restore_options().revision_jump;
+            options_.revision_jump = jumps ? revision_unknown_to_backup_ + usual : 0;
             has_served = false;
             leases_end_ = run_.world.now() + coordination::client_options().lease.ttl;
         }
@@ -167,8 +182,11 @@ private:
         coordination::keyspace machine;
         manual_steady_clock clock;
         n.disk().wipe();
-        done(consensus::restore_backup(read, identity, machine, n.disk(), "records/store-keys",
-                                       manual_sleeper(clock)));
+        const auto restored =
+            consensus::restore_backup(read, identity, options_, machine, n.disk(),
+                                      "records/store-keys", manual_sleeper(clock));
+        if (restored) revision_unknown_to_backup_ = restored->revision;
+        done(restored);
     }
 
     sim::trial& run_;
@@ -176,6 +194,8 @@ private:
     std::vector<std::byte> backup_;
     acknowledged backed_up_;
     steady_time leases_end_;
+    consensus::restore_options options_;
+    std::uint64_t revision_unknown_to_backup_ = 0;  // of the last restore, if the backup is older
 };
 
 /// One client writes, three compete for a lock, and all four watch the written keys.
@@ -294,6 +314,9 @@ private:
             if (!result && !result.error().is_indeterminate) not_applied_.insert(key);
             // After a restore, the response to an earlier call may be from either cluster.
             if (!result || epoch != store_.epoch) return;
+            // Any revision could have been a token, and writes go on while the locks of the backup expire.
+            run_.expect(result->revision > store_.revision_before_jump, "a revision does not rise");
+            store_.revision = std::max(store_.revision, result->revision);
             store_.model.keys.insert(key);
             store_.has_served = true;
             ++seen_.commits;
@@ -340,6 +363,7 @@ private:
         if (c.epoch != store_.epoch) return;
         run_.expect(token > store_.model.token, "a token does not rise");
         store_.model.token = token;
+        if (store_.jumps && store_.epoch > 0) ++seen_.locks_after_jumps;
     }
 
     void check_keys(const std::vector<coordination::key_value>& keys,
@@ -414,6 +438,7 @@ void check_operated_store(std::uint64_t seeds) {
     CHECK(seen.commits > 20 * seeds);
     CHECK(seen.locks > 2 * seeds);
     CHECK(seen.stopped_holders > 0);
+    CHECK(seen.locks_after_jumps > 0);
 }
 
 std::string find_by_operators(test::mutant name, sim::seed_range seeds) {
@@ -436,4 +461,78 @@ TEST_CASE("drawn actions find the mutants of stops and restores") {
                               "is not told"));
     CHECK(test::has_substring(find_by_operators("operated_restore_keeps_lease", {1, 500}),
                               "taken for ever"));
+    CHECK(test::has_substring(find_by_operators("operated_restore_keeps_revision", {1, 500}),
+                              "does not rise"));
+}
+
+TEST_CASE("the largest jump of the first voters holds, and a voter with another one refuses it") {
+    using coordination::keyspace;
+    using coordination::replicated_keys;
+    constexpr std::uint64_t usual = 1'000'000'000'000;
+    const std::uint64_t jump_of_c = GENERATE_COPY(as<std::uint64_t>(), 0U, usual, usual + 1);
+    CAPTURE(jump_of_c);
+    std::vector<std::byte> backup;
+    std::map<std::string, hosted_keys*> keys;
+    std::set<std::string> refusing;
+    sim::world world(1);
+    sim::host_network network(world);
+    const auto start = [&](const consensus::raft_identity& identity) {
+        network.add(identity.name, [&, identity](host& node) {
+            keys[node.name()] = node.add("keys", replicated_keys(identity)).value();
+            keys[node.name()]->on_event([&](const replicated_keys::event& e) {
+                if (e.what == replicated_keys::event::log_reverted) refusing.insert(node.name());
+            });
+        });
+    };
+    start({.name = "old", .first_voters = {"old"}});
+    world.run_for(seconds(5));
+    keys["old"]->backup(
+        [&](const hosted_keys::backup_result& part) { backup = part.value().bytes; });
+    world.run_for(seconds(1));
+
+    for (const std::string name : {"a", "b", "c"}) {
+        const consensus::raft_identity identity{.name = name, .first_voters = {"a", "b", "c"}};
+        start(identity);
+        const trace::node_id id = world.find(name).value_or(0);
+        world.crash(id);
+        auto& disk = world.at(id).disk();
+        disk.wipe();
+        const auto restore = [&](const auto&... options) {
+            std::span<const std::byte> unread = backup;
+            const auto read = [&unread] { return std::exchange(unread, {}); };
+            keyspace machine;
+            return consensus::restore_backup(read, identity, options..., machine, disk,
+                                             "records/keys");
+        };
+        CHECK(restore(consensus::restore_options{~std::uint64_t{0}}).error().code ==
+              consensus::backup_errc::jump_too_large);
+        if (name == "c")
+            CHECK(restore(consensus::restore_options{jump_of_c}).value().revision == 1 + jump_of_c);
+        else
+            CHECK(restore().value().revision == 1 + usual);
+        world.restart(id);
+    }
+    world.run_for(seconds(20));
+    std::set<std::string> served;
+    for (const std::string name : {"a", "b", "c"}) {
+        const coordination::request change{.what = coordination::request::commit,
+                                           .changes = {.then = {coordination::put(name, "")}}};
+        keys[name]->submit(change, seconds(20), [&, name](const auto& result) {
+            if (!result) return;
+            CHECK(result->revision > 1 + std::max(usual, jump_of_c));
+            served.insert(name);
+        });
+    }
+    world.run_for(seconds(30));
+    using names = std::set<std::string>;
+    if (jump_of_c == usual) {
+        CHECK(refusing.empty());
+        CHECK(served == names{"a", "b", "c"});
+    } else if (jump_of_c < usual) {
+        CHECK(refusing == names{"c"});
+        CHECK(served == names{"a", "b"});
+    } else {
+        CHECK(refusing == names{"a", "b"});
+        CHECK(served.empty());
+    }
 }

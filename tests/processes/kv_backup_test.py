@@ -147,6 +147,19 @@ class BackupTest(unittest.TestCase):
         self.insist("b", bulk(b"old"), "GET", "whose")
         self.assertEqual(len({old_id, self.field("a", "cluster_id"), self.field("x", "cluster_id"), b"0"}), 4)
 
+    def test_a_restore_names_its_tokens_and_the_jump_for_the_next_one(self) -> None:
+        self.start("a", "a")
+        self.wait_for_cluster("a")
+        self.kv(0, "backup", "a.backup", at="a")
+        first = self.kv(0, "restore", "a.backup", "--name", "x")
+        self.assertIn(f"continue above {10**12 + 1}\n", first)
+        second = self.kv(0, "restore", "a.backup", "--name", "y", *first.split()[-2:])
+        self.assertIn(f"continue above {2 * 10**12 + 2}\n", second)
+        for jump in (-1, 2**61, 2**64 - 1, 2**64):
+            self.kv(2, "restore", "a.backup", "--name", "z", f"--revision-jump={jump}")
+        self.assertEqual(list(self.folder.glob("z.data*")), [])
+        self.assertIn("rounds tokens", self.kv(0, "restore", "a.backup", "--name", "z", f"--revision-jump={2**53}"))
+
     def wait_until_foreign(self, name: str, at: str) -> None:
         lines = [f"{name} belongs to another cluster: keep that folder", "2 of 3 voters respond"]
 

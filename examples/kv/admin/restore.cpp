@@ -51,6 +51,7 @@ namespace {
 
 using coterie::consensus::backup_errc;
 using coterie::consensus::backup_error;
+using coterie::consensus::restore_options;
 using restore_result = std::expected<coterie::consensus::backup_summary, backup_error>;
 
 std::unexpected<backup_error> folder_error(std::string why) {
@@ -76,8 +77,9 @@ restore_result restore_keys(const backup_layout& layout, const node_options& nod
     return done;
 }
 
-/// Fills the empty folder `node.store`.
-restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node_options node) {
+/// Fills the empty folder `node.store`. Returns: the summary of the keys, with the revision of the coordination store.
+restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node_options node,
+                           const restore_options& options) {
     const auto folder = store_folder::take(node);
     if (!folder.has_value()) return folder_error(folder.error());
     byte_progress progress("restored", size);
@@ -93,13 +95,14 @@ restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node
     if (!keys.has_value()) return keys;
     coterie::adapt::posix_files files;
     coterie::coordination::keyspace locks;
-    restore_result store =
-        coterie::consensus::restore_backup(progress.watch(layout.coordination()), first_voter(node),
-                                           locks, files, node.store + "/coordination-keys");
+    restore_result store = coterie::consensus::restore_backup(
+        progress.watch(layout.coordination()), first_voter(node), options, locks, files,
+        node.store + "/coordination-keys");
     // The keys are whole, so this is a backup, whatever its second half looks like.
     if (!store.has_value() && store.error().code == backup_errc::not_a_backup)
         store.error() = {backup_errc::truncated, "expected the coordination store after the keys"};
     if (!store.has_value()) return store;
+    keys->revision = store->revision;
     if (const auto saved = save_origin(node.store, keys->cluster_id); !saved.has_value())
         return folder_error(saved.error());
     // Its log names its members. As a founder it would stop serving when a node of the old cluster claims it.
@@ -109,7 +112,8 @@ restore_result fill_folder(const backup_layout& layout, std::uint64_t size, node
 }
 
 /// Builds the folder beside its place, and moves it there. A rename replaces nothing but an empty folder.
-restore_result make_folder(const backup_layout& layout, std::uint64_t size, node_options node) {
+restore_result make_folder(const backup_layout& layout, std::uint64_t size, node_options node,
+                           const restore_options& options) {
     std::error_code error;
     // A rename does not follow a link, and the folder behind it may be on another file system.
     if (std::filesystem::is_symlink(node.store, error)) {
@@ -123,7 +127,7 @@ restore_result make_folder(const backup_layout& layout, std::uint64_t size, node
     if (::mkdtemp(node.store.data()) == nullptr)
         return folder_error(place +
                             ": expected a folder that can be made: " + std::strerror(errno));
-    restore_result done = fill_folder(layout, size, node);
+    restore_result done = fill_folder(layout, size, node, options);
     if (done.has_value()) std::filesystem::rename(node.store, place, error);
     if (error) done = folder_error(place + ": " + error.message());
     if (!done.has_value()) {
@@ -134,7 +138,20 @@ restore_result make_folder(const backup_layout& layout, std::uint64_t size, node
     return synced.has_value() ? done : folder_error(place + ": " + describe(synced.error()));
 }
 
-int restore_node(const std::string& file, node_arguments arguments) {
+/// No backup that exists now knows of this restore, so the operator has to carry its revision to the next one.
+void tell_tokens(std::uint64_t revision, const restore_options& options) {
+    say(fmt::format("fencing tokens jump by {}, and continue above {}", options.revision_jump,
+                    revision));
+    say(
+        fmt::format("back up the new cluster soon; to replace it from any earlier backup, pass "
+                    "--revision-jump {}",
+                    revision + restore_options().revision_jump));
+    if (revision >= std::uint64_t{1} << 52)
+        say("warning: a double, as in JavaScript or Lua, rounds tokens above 2^53");
+}
+
+int restore_node(const std::string& file, node_arguments arguments,
+                 const restore_options& options) {
     arguments.engine = "raft";
     // A folder does not keep the addresses, so the list of the command line of the node serves as it is.
     for (std::string& node : arguments.nodes) node = node.substr(0, node.find('='));
@@ -153,11 +170,12 @@ int restore_node(const std::string& file, node_arguments arguments) {
     const std::uint64_t size = std::filesystem::file_size(path, error);
     if (error) return fail(file + ": expected a regular file", examples::bad_input);
     coterie::adapt::posix_files files;
-    const restore_result done = make_folder({files, path, size}, size, *node);
+    const restore_result done = make_folder({files, path, size}, size, *node, options);
     if (done.has_value()) {
         say(fmt::format("{}: the state after entry {}, for {} in a new cluster of {}", node->store,
                         done->index, node->name,
                         arguments.nodes.empty() ? node->name : join_names(arguments.nodes)));
+        tell_tokens(done->revision, options);
         return 0;
     }
     const backup_error& why = done.error();
@@ -175,6 +193,7 @@ int restore_node(const std::string& file, node_arguments arguments) {
 void add_restore(CLI::App& app, tool& chosen) {
     const auto file = std::make_shared<std::string>();
     const auto node = std::make_shared<node_arguments>();
+    const auto options = std::make_shared<restore_options>();
     CLI::App* const command = examples::add_subcommand(
         app, "restore",
         {.summary = "Creates the data directory of a new Raft node from a backup.",
@@ -197,8 +216,15 @@ void add_restore(CLI::App& app, tool& chosen) {
     add("--store", node->store, "FOLDER", "new or empty data directory")->default_str("NAME.data");
     command->add_flag("--state-on-disk", node->is_state_on_disk,
                       "keep the keys in SQLite; default as in the backup");
-    command->callback(
-        [&chosen, file, node] { chosen = [file, node] { return restore_node(*file, *node); }; });
+    command
+        ->add_option("--revision-jump", options->revision_jump,
+                     "raise fencing tokens by this much; the same on each node")
+        ->type_name("N")
+        ->check(examples::whole_number())
+        ->capture_default_str();
+    command->callback([&chosen, file, node, options] {
+        chosen = [file, node, options] { return restore_node(*file, *node, *options); };
+    });
 }
 
 }  // namespace kv

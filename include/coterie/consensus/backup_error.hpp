@@ -44,6 +44,8 @@ enum class backup_errc : std::uint8_t {
     storage,
     /// The sleeper was cancelled. To do: nothing.
     cancelled,
+    /// The revision would be above 2^61. To do: choose a smaller `revision_jump`.
+    jump_too_large,
     // Of a backup too.
     /// This node was removed from its cluster. To do: ask a member.
     removed,
@@ -66,6 +68,7 @@ enum class backup_errc : std::uint8_t {
         case backup_errc::bad_identity: return "invalid first voters";
         case backup_errc::storage: return "storage error";
         case backup_errc::cancelled: return "cancelled";
+        case backup_errc::jump_too_large: return "the jump takes the revision above 2^61";
         case backup_errc::removed: return "this node was removed from its cluster";
     }
     return "unknown backup error";

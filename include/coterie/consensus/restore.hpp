@@ -52,6 +52,14 @@ struct backup_summary {
     std::uint64_t bytes = 0;
     bool has_rows = false;              ///< whether it is of a state on disk
     std::uint32_t cluster_version = 0;  ///< which the restored cluster has too
+    std::uint64_t revision = 0;         ///< of a coordination store, with the jump of a restore
+};
+
+/// Options of `restore_backup`. All first voters need the same.
+struct restore_options {
+    /// Is added to the revision of a `coordination::keyspace`, and so to its fencing tokens. It must exceed all growth of
+    /// the revision since the backup, the jumps of other restores included. 0 restores the store unchanged.
+    std::uint64_t revision_jump = 1'000'000'000'000;
 };
 
 /// Reads a backup to its end, and checks that it is whole and that `Machine` can load it.
@@ -67,14 +75,21 @@ template <replicable_machine Machine>
 /// of `machine`. A backup of a state in memory also suits a `stored_machine` that names it as `in_memory`. All first voters need
 /// the same backup and the same `identity.first_voters`. It waits for the store by `wait`.
 ///
-/// Errors: those of `check_backup`, not_empty, bad_identity: the log and the store are as before. After storage, cancelled or
-/// a crash, delete both before the next attempt.
+/// Errors: those of `check_backup`, not_empty, bad_identity, jump_too_large: the log and the store are as before. After
+/// storage, cancelled or a crash, delete both before the next attempt.
+template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
+[[nodiscard]] expected<backup_summary, backup_error> restore_backup(
+    backup_source source, const raft_identity& identity, const restore_options& options,
+    Machine& machine, Files& files, const std::string& directory, Sleeper&& wait = {});
+/// Does the same with the default options.
 template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
 [[nodiscard]] expected<backup_summary, backup_error> restore_backup(backup_source source,
                                                                     const raft_identity& identity,
                                                                     Machine& machine, Files& files,
                                                                     const std::string& directory,
-                                                                    Sleeper&& wait = {});
+                                                                    Sleeper&& wait = {}) {
+    return restore_backup(std::move(source), identity, {}, machine, files, directory, wait);
+}
 
 // --- details ---------------------------------------------------------------------------------------
 
@@ -88,7 +103,7 @@ public:
 
     struct content {
         backup_summary summary;
-        std::uint32_t fingerprint = 0;
+        std::uint64_t term = 0;
         std::vector<std::byte> state;  // An empty session table, and the encoding if there is one.
     };
 
@@ -99,7 +114,8 @@ public:
 
     /// `Loaded` is the type whose codec reads a backup of a state in memory, or the machine if there is none.
     template <class Machine, class Loaded, class TakeRows>
-    static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
+    static result<content> read(backup_source& source, bool has_store, std::uint64_t jump,
+                                TakeRows take_rows) {
         backup_reader in(source);
         const result<backup_head> head = in.read_head();
         if (!head.has_value()) return unexpected(head.error());
@@ -124,20 +140,36 @@ public:
             return refusal(
                 backup_errc::unsupported_version,
                 "expected machine_version " + std::to_string(end->cluster_version) + " or later");
-        if (!head->has_rows && !is_encoding_of<Loaded>(std::span(state).subspan(state_at)))
-            return refusal(backup_errc::other_machine, "the codec does not decode the state");
-        return content{
-            {end->index, end->cluster_id, in.size(), head->has_rows, end->cluster_version},
-            in.fingerprint(),
-            std::move(state)};
+        // Equal indexes and terms must mean equal states. The term comes from the backup's checksum, so that Raft notices
+        // first voters that were given different backups of one index.
+        const backup_summary summary{end->index, end->cluster_id, in.size(), head->has_rows,
+                                     end->cluster_version};
+        content found{summary, 1 + (in.fingerprint() >> 8), std::move(state)};
+        if (head->has_rows) return found;
+        if constexpr (encodable<Loaded>) {
+            const auto bytes = std::span(found.state).subspan(state_at);
+            if (auto loaded = decode<Loaded>(bytes, coterie::detail::stored_limits())) {
+                if constexpr (requires { loaded->skip_revisions(jump); }) {
+                    if (!loaded->skip_revisions(jump)) return refusal(backup_errc::jump_too_large);
+                    found.summary.revision = loaded->revision();
+                    // The first leader needs all votes, so it has the largest jump. A voter with a smaller one refuses it.
+                    found.term += jump;
+                    found.state.resize(state_at);
+                    writer(found.state).raw(encode(*loaded));
+                }
+                return found;
+            }
+        }
+        return refusal(backup_errc::other_machine, "the codec does not decode the state");
     }
 
     template <class Machine, class TakeRows>
-    static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
+    static result<content> read(backup_source& source, bool has_store, std::uint64_t jump,
+                                TakeRows take_rows) {
         if constexpr (requires { typename Machine::in_memory; })
             if (has_store)
-                return read<Machine, typename Machine::in_memory>(source, has_store, take_rows);
-        return read<Machine, Machine>(source, has_store, take_rows);
+                return read<Machine, typename Machine::in_memory>(source, true, jump, take_rows);
+        return read<Machine, Machine>(source, has_store, jump, take_rows);
     }
 
     static result<configuration> members_of(const raft_identity& identity) {
@@ -152,19 +184,16 @@ public:
         return members;
     }
 
-    // Equal indexes and terms must mean equal states. The term comes from the backup's checksum, so that Raft notices first
-    // voters that were given different backups of one index.
     static raft_snapshot snapshot_of(content& from, configuration members,
                                      const raft_identity& identity) {
-        const std::uint64_t term = 1 + (from.fingerprint >> 8);
         const std::uint64_t start =
             coterie::detail::start_number(identity.name, identity.boot, steady_time());
         members.version = from.summary.cluster_version;
-        return {.disk = rng(start, "restore", term)() | 1,
-                .term = term,
+        return {.disk = rng(start, "restore", from.term)() | 1,
+                .term = from.term,
                 .vote = {},
                 .index = from.summary.index,
-                .log_term = term,
+                .log_term = from.term,
                 .members = std::move(members),
                 .state = std::move(from.state)};
     }
@@ -224,13 +253,6 @@ public:
     }
 
 private:
-    template <class State>
-    [[nodiscard]] static bool is_encoding_of([[maybe_unused]] std::span<const std::byte> bytes) {
-        if constexpr (encodable<State>)
-            return decode<State>(bytes, coterie::detail::stored_limits()).has_value();
-        return false;
-    }
-
     template <class Sleeper>
     static result<void> await(state_store& store, bool store_progress::* flag, Sleeper& wait) {
         for (;;) {
@@ -248,18 +270,16 @@ private:
 template <replicable_machine Machine>
 expected<backup_summary, backup_error> check_backup(backup_source source) {
     const auto read = detail::restorer::read<Machine>(
-        source, stored_machine<Machine>,
+        source, stored_machine<Machine>, 0,
         [](const std::vector<row_change>&) { return expected<void, backup_error>(); });
     if (!read.has_value()) return unexpected(read.error());
     return read->summary;
 }
 
 template <replicable_machine Machine, file_system Files, sleeper Sleeper>
-expected<backup_summary, backup_error> restore_backup(backup_source source,
-                                                      const raft_identity& identity,
-                                                      [[maybe_unused]] Machine& machine,
-                                                      Files& files, const std::string& directory,
-                                                      Sleeper&& wait) {
+expected<backup_summary, backup_error> restore_backup(
+    backup_source source, const raft_identity& identity, const restore_options& options,
+    [[maybe_unused]] Machine& machine, Files& files, const std::string& directory, Sleeper&& wait) {
     using detail::restorer;
     state_store* store = nullptr;
     if constexpr (stored_machine<Machine>) store = machine.store();
@@ -271,8 +291,8 @@ expected<backup_summary, backup_error> restore_backup(backup_source source,
         if (store != nullptr) restorer::drop_rows(*store);
         return unexpected(why);
     };
-    auto read =
-        restorer::read<Machine>(source, store != nullptr, [&](std::vector<row_change> rows) {
+    auto read = restorer::read<Machine>(
+        source, store != nullptr, options.revision_jump, [&](std::vector<row_change> rows) {
             return restorer::add_rows(*store, std::move(rows), wait);
         });
     if (!read.has_value()) return give_up(read.error());

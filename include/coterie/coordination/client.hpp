@@ -127,7 +127,7 @@ public:
         wall_ = {.offset = wall.time_since_epoch() - now.time_since_epoch(), .told_at = now};
     }
     /// Watches a range of keys: first all keys, as `listed`, and then each change, as `changed`. With `after`, it
-    /// begins with the changes since that revision. After a restore all keys come again, with `is_restored`.
+    /// begins with the changes since that revision. After a restore all keys come again.
     std::uint64_t watch(key_range keys, std::uint64_t after, steady_time now, output& out);
     /// Reads all keys of a range. The event is `listed` or `failed`.
     std::uint64_t read(key_range keys, steady_time now, output& out);

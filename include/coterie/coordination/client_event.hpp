@@ -70,7 +70,7 @@ struct client_event {
     std::vector<key_value> keys{};
     std::string reason{};  ///< of failed and lost: the text of the server or the client, if any
     // NOLINTEND(readability-redundant-member-init)
-    /// Of listed and acquired: the store was restored from a backup, so revisions and tokens have gone back.
+    /// Of listed and acquired: the store was restored from a backup, so keys or tokens have gone back.
     bool is_restored = false;
 
     friend bool operator==(const client_event&, const client_event&) = default;

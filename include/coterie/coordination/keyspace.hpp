@@ -108,6 +108,9 @@ public:
     /// Returns whether a poll has an answer now.
     [[nodiscard]] bool has_news(const key_range& keys, std::uint64_t after) const;
 
+    /// Skips the revisions that a lost history may have used, for `restore_backup`. Returns: false if that would pass 2^61.
+    [[nodiscard]] bool skip_revisions(std::uint64_t count);
+
     /// Returns the limits that hold now.
     [[nodiscard]] const keyspace_limits& limits() const noexcept { return limits_; }
     /// Returns the revision of the last change.
@@ -251,6 +254,23 @@ COTERIE_DETAIL_DECL reply keyspace::apply(const request& q) {
         case request_kind::commit: return commit(q.changes);
         default: return answer_with(store_errc::invalid);
     }
+}
+
+COTERIE_DETAIL_DECL bool keyspace::skip_revisions(std::uint64_t count) {
+    constexpr std::uint64_t most = std::uint64_t{1} << 61;
+    if (count == 0) return true;
+    if (count > most || revision_ > most - count) return false;
+    revision_ += count;
+    // A watch may have seen changes that are lost, so it must get all keys again.
+    forgotten_ = revision_;
+    history_.clear();
+    history_bytes_ = 0;
+    // A lease must last for its ttl, since its holder may still work. But nobody may renew it, since it may have locks
+    // that were given back after the backup. So it gets another number. An odd factor keeps numbers distinct, and 0 as 0.
+    constexpr std::uint64_t factor = 0x9e3779b97f4a7c15;
+    for (auto& [number, l] : std::exchange(leases_, {})) leases_[number * factor] = std::move(l);
+    for (auto& [key, e] : entries_) e.lease *= factor;
+    return true;
 }
 
 COTERIE_DETAIL_DECL reply keyspace::grant(const request& q) {

@@ -4,7 +4,7 @@
 // Watches keys, for `client::watch`: first all of them, and then each change once and in order. If the store has
 // forgotten changes that this client has not seen, all keys come again, and the event says so.
 //
-// A store that was restored from a backup uses its revisions a second time, and a poll cannot tell. So after a failed
+// A store that was restored from a backup may use its revisions a second time, and a poll cannot tell. So after a failed
 // poll the watch lists the keys, and compares them with those that it has reported.
 
 #include <algorithm>
