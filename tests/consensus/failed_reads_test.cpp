@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/consensus/stored_machine.hpp>  // IWYU pragma: keep
 #include <coterie/core/clock.hpp>
@@ -85,6 +86,18 @@ TEST_CASE("a damaged row that is met outside of a query stops the node in its ne
     });
     n.world.run_for(seconds(1));
     CHECK(n.stops == 1);
+}
+
+TEST_CASE("a query on the bare protocol fails at a damaged row, as do lease and stale reads then") {
+    finder_node n;
+    n.shared->call([](shared_finder& node, steady_time now, auto&) {
+        constexpr auto failed = consensus::raft_errc::storage_failed;
+        CHECK(node.read_by_lease(now).has_value());
+        CHECK(node.query(has_sound_row).value());
+        CHECK(node.query(has_damaged_row).error() == failed);
+        CHECK(node.read_by_lease(now).error() == failed);
+        CHECK(node.read_stale(seconds(60), now).error() == failed);
+    });
 }
 
 TEST_CASE("a command that meets a damaged row has no result, and no session stores one") {

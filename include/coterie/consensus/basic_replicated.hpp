@@ -120,7 +120,7 @@ struct replicated_options {
 enum class replicated_event_kind : std::uint8_t {
     answered,  ///< the command `number` was applied, once, and `answer` is the result
     lost,      ///< the command `number` was applied once or not at all; read the state to find out
-    readable,  ///< the read `number` is allowed now: look into `machine()`
+    readable,  ///< the read `number` is allowed now: call `query`
     read_failed,      ///< no leader has confirmed the read `number`; ask again
     leader_changed,   ///< `node` leads in term `number`; an empty name means no leader
     members_changed,  ///< the members of entry `number` count from now on
@@ -227,8 +227,21 @@ public:
     explicit basic_replicated(const raft_identity& identity, replicated_options options = {},
                               Machine machine = {});
 
-    /// Returns this node's copy of the state. It may be old: see `read`.
+    /// Returns this node's copy of the state. It may be old: see `read`. Read the rows of a store by `query`.
     [[nodiscard]] const Machine& machine() const noexcept { return machine_; }
+    /// Returns the value of `f(machine())`. Errors: storage_failed, since a damaged row has looked like a missing one to `f`.
+    template <std::invocable<const Machine&> F>
+    [[nodiscard]] result<detail::query_value<Machine, F>> query(F f) const {
+        result<detail::query_value<Machine, F>> found(std::in_place, f(machine_));
+        if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
+        return found;
+    }
+    /// Returns `state_store::failed_accesses()`, or 0 without a store.
+    [[nodiscard]] std::uint64_t store_failures() const {
+        if constexpr (is_stored)  // A machine need not have a const `store()`.
+            if (auto* rows = const_cast<Machine&>(machine_).store()) return rows->failed_accesses();
+        return 0;
+    }
     /// Returns the log, with its members and its leader.
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
@@ -270,11 +283,13 @@ public:
     /// Returns whether the leader may read its state at once, by its lease. See raft::read_by_lease.
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
         if (stopped_by_) return unexpected(*stopped_by_);
+        if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
         return raft_.read_by_lease(now);
     }
     /// Returns whether this node's state is at most `max_age` old. See raft::read_stale.
     [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const {
         if (stopped_by_) return unexpected(*stopped_by_);
+        if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
         return raft_.read_stale(max_age, now);
     }
 

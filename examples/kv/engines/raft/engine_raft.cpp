@@ -427,15 +427,17 @@ private:
         const auto has_ended = [&](const std::string& key) {
             return machine().has_ended(key, latest);
         };
+        // A failure of the store is sticky, so this last query also fails for the replies and the page.
+        const auto has_any_ended = keys_->protocol().query([&](const keyspace& /*keys*/) {
+            return std::ranges::any_of(page.keys, has_ended, &key_page::item::key) ||
+                   has_ended_key(r.operations, latest);
+        });
+        if (!has_any_ended.has_value()) return fail(r, store_failed);
         // Once a client has seen that a key has ended, it has ended for all: the log says so first.
-        if (std::ranges::any_of(page.keys, has_ended, &key_page::item::key) ||
-            has_ended_key(r.operations, latest)) {
+        if (*has_any_ended) {
             r.time = now;
             return wait(writes_, std::move(r));
         }
-        // A row that cannot be read looks like a missing key.
-        if (options_.rows != nullptr && !options_.rows->failure().empty())
-            return fail(r, store_failed);
         if (r.scan != nullptr) return r.scan->done(std::move(page));
         r.done(std::move(replies));
     }

@@ -51,18 +51,6 @@ private:
     typename Machine::command command_;
 };
 
-template <class M>
-concept has_store = requires(M& m) { m.store()->failed_accesses(); };
-
-/// Returns `state_store::failed_accesses()`, or 0 without a store. A machine need not have a const `store()`, which changes nothing.
-template <class Machine>
-[[nodiscard]] std::uint64_t store_failures([[maybe_unused]] const Machine& machine) {
-    if constexpr (has_store<Machine>)
-        if (const auto* store = const_cast<Machine&>(machine).store())
-            return store->failed_accesses();
-    return 0;
-}
-
 /// A reference into the state would not outlive the next command, so the result is a value.
 template <class Machine, class Query>
 using query_value = std::remove_cvref_t<std::invoke_result_t<Query&, const Machine&>>;
@@ -105,7 +93,7 @@ public:
         } else {
             found.emplace(std::in_place, query_(state.machine()));
         }
-        if (store_failures(state.machine()) == 0) return found;
+        if (state.store_failures() == 0) return found;
         // To the query, a row that could not be read has looked like a missing one. The tick stops the node.
         hosted.call([](auto& failed, steady_time now, auto& out) { failed.tick(now, out); });
         return this->not_applied(call_errc::stopped, raft_errc::storage_failed);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <concepts>
+#include <cstdint>
 #include <future>
 #include <memory>
 #include <optional>
@@ -137,16 +138,25 @@ public:
     explicit function_call(F f) : f_(std::move(f)) {}
 
     auto poll(P& protocol, steady_time now, typename P::output& out) {
-        using polled = std::optional<typename function_call::result>;
+        [[maybe_unused]] std::uint64_t failures = 0;
+        if constexpr (has_store) failures = protocol.store_failures();
+        std::optional<typename function_call::result> found;
         if constexpr (std::is_void_v<function_value<P, F>>) {
             f_(protocol, now, out);
-            return polled(std::in_place);
+            found.emplace();
         } else {
-            return polled(std::in_place, std::in_place, f_(protocol, now, out));
+            found.emplace(std::in_place, f_(protocol, now, out));
         }
+        // A function that reads no row still works after a failure, so that it can ask for the cause.
+        if constexpr (has_store)
+            if (protocol.store_failures() != failures)
+                found.emplace(
+                    this->indeterminate(call_errc::stopped, {}, protocol.storage_problem()));
+        return found;
     }
 
 private:
+    static constexpr bool has_store = requires(P& p) { p.store_failures(); };
     F f_;
 };
 

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include <coterie/consensus/basic_replicated.hpp>
-#include <coterie/consensus/detail/client_calls.hpp>
 #include <coterie/consensus/detail/machine_versions.hpp>
 #include <coterie/consensus/raft.hpp>  // IWYU pragma: keep
 #include <coterie/consensus/raft_event.hpp>
@@ -106,7 +105,7 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
 template <replicable_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
     if (stopped_by_) return std::nullopt;
-    if (detail::store_failures(machine_) > 0) return steady_time();  // A tick stops the node.
+    if (store_failures() > 0) return steady_time();  // A tick stops the node.
     steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
                                  time_at_, verifying_.due_at()});
     if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
