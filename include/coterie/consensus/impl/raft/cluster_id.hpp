@@ -57,8 +57,9 @@ bool basic_raft<C, E, M>::may_draw_cluster_id(std::uint64_t shared_index) const 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message& m) const noexcept {
     if (m.cluster != identity_.cluster) return false;
-    // An empty log cannot conflict with any other.
-    if (m.cluster_id == cluster_id_ || last_index() == 0) return true;
+    if (m.cluster_id == cluster_id_) return true;
+    // An empty log cannot conflict with any other, unless a snapshot is about to fill it.
+    if (last_index() == 0) return cluster_id_ == 0 || !arriving_.is_ready;
     // This node has entries from before the id. It believes the voters that these entries name, and a learner whose
     // entries name this node's disk.
     if (cluster_id_ == 0)

@@ -161,7 +161,8 @@ auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m,
             return refuse(good.error());
         if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
-    if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
+    // An empty node may have its term from another cluster. A leader hears of that term only under its own id.
+    if (is_current || is_introduction(m) || last_index() == 0) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
     if (is_vote_request(m) && (*peer != nobody || is_hibernating_)) {
         // A restarted or removed node finds the others asleep. First their leader has the chance to say that it is there.
