@@ -50,6 +50,7 @@ set(slow_files
     consensus/rolling_upgrade
     consensus/requests
     consensus/slow_state
+    consensus/small_volume
     consensus/snapshot_flow
     consensus/snapshot_transfer
     consensus/stop_and_ready

@@ -93,3 +93,20 @@ TEST_CASE("a snapshot in two pieces is stored whole, also after the disk was ful
     }
     CHECK((log.log().read_snapshot() == wanted));
 }
+
+TEST_CASE("the records that are written beside a snapshot are smaller than the snapshot") {
+    sim::disk disk{rng(test::seed())};
+    group_commit log(new record_log_on<sim::disk>(*record_log<sim::disk>::open(disk, "log")));
+    const std::vector<std::byte> record(2 * group_commit::snapshot_part);
+    constexpr persist_token records_in_snapshot = 3;
+    for (persist_token i = 1; log.log().covered() == 0; ++i) {
+        REQUIRE(i < records_in_snapshot);
+        log.add(i, record);
+        if (i == 1)
+            log.add_snapshot(1, std::vector<std::byte>(records_in_snapshot * record.size()));
+        log.begin();
+        REQUIRE(log.write());
+        REQUIRE(log.sync());
+        log.finish();
+    }
+}

@@ -323,3 +323,51 @@ TEST_CASE("a replay ends with an error when its visitor returns one") {
     check(std::error_code(), std::make_error_code(std::errc::io_error));
     check(std::errc(), std::errc::io_error);
 }
+
+TEST_CASE("a large segment of an earlier process gives its room back, with a crash at any step") {
+    const bool has_snapshot = GENERATE(false, true);
+    const std::uint64_t covers = GENERATE(47U, 50U);
+    const auto text_of_record = [](std::uint64_t number) {
+        return std::to_string(number) + std::string(1'000, 'x');
+    };
+    const auto compact = [covers](auto& l) {
+        return l.covered() == covers || (l.begin_snapshot(covers) && l.finish_snapshot());
+    };
+    const record_log_options small{.segment_bytes = 4'000};
+    bool has_crashed = true;
+    for (std::uint64_t step = 1; has_crashed; ++step) {
+        CAPTURE(has_snapshot, covers, step);
+        simulated machine(step);
+        const auto leave_room = [&machine](std::uint64_t bytes) {
+            sim::disk_profile profile = machine.disk.profile();
+            profile.capacity = machine.disk.size() + bytes;
+            machine.disk.set_profile(profile);
+        };
+        disk_log l = opened(machine.disk);
+        while (l.next() <= 50) {
+            REQUIRE(l.append(bytes_of(text_of_record(l.next()))));
+            REQUIRE(l.sync());
+        }
+        if (has_snapshot) REQUIRE(compact(l));
+        // The log also opens without room for the records after the snapshot.
+        leave_room(step % 2 * 500);
+        CHECK(opened(machine.disk, small).next() == 51);
+
+        leave_room(5'000);
+        test::mortal_files files(machine.disk);
+        files.die_in(step);
+        if (auto dying = record_log<decltype(files)>::open(files, "log", small)) compact(*dying);
+        has_crashed = files.is_dead();
+        machine.lose_power();
+
+        l = opened(machine.disk, small);
+        REQUIRE(compact(l));
+        REQUIRE(machine.disk.size() < 5'000);
+        std::uint64_t last = covers;
+        REQUIRE(l.replay([&](std::uint64_t, std::span<const std::byte> record) {
+            ++last;
+            CHECK(test::text_of(record) == text_of_record(last));
+        }));
+        CHECK(last == 50);
+    }
+}

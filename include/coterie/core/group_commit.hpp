@@ -97,7 +97,7 @@ class group_commit {
 public:
     using error = record_log_error;
 
-    /// The number of bytes of a snapshot that are written with one group.
+    /// The number of bytes of a snapshot that are written with one group, plus twice those of its records.
     static constexpr std::size_t snapshot_part = std::size_t{1} << 20;
 
     /// The number of bytes of records that are collected before they are written.
@@ -246,7 +246,9 @@ COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(sn
         s.written = 0;
     }
     std::span<const std::byte> part = std::span<const std::byte>(s.bytes).subspan(s.written);
-    if (part.size() > snapshot_part) part = part.first(snapshot_part);
+    // The log grows by less than half of the snapshot meanwhile, however large the groups are.
+    const std::size_t most = snapshot_part + 2 * under_way_.bytes.size();
+    if (part.size() > most) part = part.first(most);
     auto added = log_->add_to_snapshot(part);
     if (added.has_value())
         s.written += part.size();

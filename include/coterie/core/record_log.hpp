@@ -10,7 +10,7 @@
 //   log->append(second);
 //   log->sync();                                                // one fdatasync: both are durable
 //
-// The records are in segments, files of 64 MiB. A snapshot replaces all records up to one of them. The log only reads
+// The records are in segments, files of 4 MiB. A snapshot replaces all records up to one of them. The log only reads
 // the files of an earlier process. Records that were left without a sync are written again, into a new file.
 //
 // The log tells damage from the traces of a crash, because it knows which records were durable. Each record says which
@@ -51,8 +51,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// The options of a record log. You may choose others each time that you open it.
 struct record_log_options {
-    /// The size in bytes at which a new segment begins. At most 4 GiB.
-    std::uint64_t segment_bytes = 64 * 1024 * 1024;
+    /// The size in bytes at which a new segment begins. A snapshot frees only whole segments. At most 4 GiB.
+    std::uint64_t segment_bytes = 4 * 1024 * 1024;
     /// The size in bytes of the largest record. At most 1 GiB.
     std::uint64_t max_record_bytes = 64 * 1024 * 1024;
     /// The most bytes that may be collected between two writes. At most 4 GiB.
@@ -167,6 +167,7 @@ private:
     struct segment {
         std::uint64_t first;
         std::uint64_t size;
+        bool is_inherited = false;  // An earlier process wrote it.
     };
     struct snapshot {
         std::uint64_t covers;
@@ -197,6 +198,8 @@ private:
     void mark_synced();
     [[nodiscard]] std::size_t covered_segments() const noexcept;
     void remove_covered();
+    result<void> trim_first_segment();
+    result<void> copy_uncovered();
     void skip_to_covered() noexcept;
     result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
 
@@ -299,7 +302,7 @@ void record_log<Files>::mark_synced() {
 // A segment has its name only when it is whole, and when all records before it are durable.
 template <file_system Files>
 auto record_log<Files>::begin_segment() -> result<void> {
-    if (appending_) {
+    if (appending_ && synced_ < written_) {
         if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
         synced_ = written_;
     }
@@ -316,8 +319,9 @@ auto record_log<Files>::add_segment(segment fresh) -> result<void> {
     // One that began with the same record, and had no more.
     if (!segments_.empty() && segments_.back().first == fresh.first) segments_.pop_back();
     segments_.push_back(fresh);
-    appending_ = true;
+    const bool was_appending = std::exchange(appending_, true);
     remove_covered();
+    if (was_appending) return progress_.commit(files_, progress(), salt_);
     return progress_.replace(files_, progress(), salt_);
 }
 
@@ -333,6 +337,52 @@ void record_log<Files>::remove_covered() {
     const std::size_t count = covered_segments();
     for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
     segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+// An earlier process may have filled the disk with one segment, since 0.3.0 let them grow to 64 MiB. A few records after
+// the snapshot would keep all of it, and the log could not go on to the next snapshot. Without room the segment stays.
+template <file_system Files>
+auto record_log<Files>::trim_first_segment() -> result<void> {
+    const segment old = segments_.front();
+    if (!old.is_inherited || old.first > covered_ || old.size / 2 <= options_.segment_bytes)
+        return {};
+    // A later segment says where its records end, and that they are durable.
+    result<void> done = segments_.size() == 1 ? begin_segment() : result<void>();
+    if (done.has_value() && segments_.front().is_inherited) done = copy_uncovered();
+    if (done.has_value() || !can_repeat(done.error().code)) return done;
+    files_.remove(new_segment());
+    return {};
+}
+
+// Replaces the first segment by its end. If a crash leaves both files, the snapshot covers the old one.
+template <file_system Files>
+auto record_log<Files>::copy_uncovered() -> result<void> {
+    const segment old = segments_.front();
+    auto records = open(old);
+    if (!records.has_value()) return unexpected(records.error());
+    while (records->number() <= covered_)
+        if (const auto skipped = records->next_whole(); !skipped.has_value())
+            return unexpected(skipped.error());
+
+    detail::file_window<Files> file(files_.files(), path(old), old.size);
+    const auto salt = detail::read_header(file, 'r', old.first);
+    if (!salt.has_value()) return unexpected(salt.error());
+    const auto size =
+        files_.make(new_segment(), {.kind = 'r', .number = covered_ + 1, .salt = *salt});
+    if (!size.has_value()) return unexpected(size.error());
+    segment fresh{.first = covered_ + 1, .size = *size};
+    constexpr std::uint64_t step = 1024 * 1024;
+    for (std::uint64_t at = records->offset(); at < old.size; at += step) {
+        const auto part = file.view(at, static_cast<std::size_t>(std::min(step, old.size - at)));
+        if (!part.has_value()) return unexpected(part.error());
+        const auto done = files_.put(new_segment(), fresh.size, *part);
+        if (!done.has_value()) return done;
+    }
+    if (const auto done = files_.publish(new_segment(), path(fresh)); !done.has_value())
+        return done;
+    files_.remove(path(old));
+    segments_.front() = fresh;
+    return {};
 }
 
 template <file_system Files>
@@ -418,6 +468,7 @@ auto record_log<Files>::finish_snapshot() -> result<void> {
     snapshot_size_ = finished.size;
     if (covered_ >= next_) skip_to_covered();
     remove_covered();
+    if (const auto trimmed = trim_first_segment(); !trimmed.has_value()) return trimmed;
     return progress_.replace(files_, progress(), salt_);
 }
 
@@ -459,7 +510,7 @@ auto record_log<Files>::recover() -> result<void> {
     if (!found.has_value()) return unexpected(found.error());
     for (const file_entry& f : *found)
         if (const auto first = detail::number_in(f.name, ".log"))
-            segments_.push_back({.first = *first, .size = f.size});
+            segments_.push_back({.first = *first, .size = f.size, .is_inherited = true});
     std::sort(segments_.begin(), segments_.end(),
               [](const segment& a, const segment& b) { return a.first < b.first; });
     salt_ = static_cast<std::uint32_t>(
@@ -490,8 +541,10 @@ auto record_log<Files>::repair() -> result<void> {
         if (!copied.has_value()) return copied;
     }
     leftovers_.reset();
+    if (segments_.empty()) return {};
+    if (const auto trimmed = trim_first_segment(); !trimmed.has_value()) return trimmed;
     // The high-water mark lags after a loss of power, and after ec43dc4 has written the log.
-    if (segments_.empty() || progress_.last() == progress()) return {};
+    if (progress_.last() == progress()) return {};
     return progress_.replace(files_, progress(), salt_);
 }
 

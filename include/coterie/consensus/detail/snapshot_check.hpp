@@ -74,6 +74,8 @@ public:
         j.decodes = decodes;
         if (!start_thread(j)) run(&j);
     }
+    /// Gives up the wait for this node's turn. Requires: a check is in flight.
+    void hurry(steady_time now) noexcept { job_->due_at = now; }
     /// Moves `due_at` ahead if `finish` would have to wait.
     void postpone_if_running(steady_time now) noexcept {
         if (is_in_flight() && !job_->is_done)

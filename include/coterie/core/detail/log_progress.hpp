@@ -78,6 +78,13 @@ public:
         }
     }
 
+    /// Adds a durable entry, with one sync where `replace` takes two. Errors: as replace.
+    log_result<void> commit(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        append(files, now, salt);
+        if (const auto usable = files.usable(); !usable.has_value() || size_ == 0) return usable;
+        return files.sync(files.path(name));
+    }
+
     /// Replaces the file durably by one with a single entry. Without room or a descriptor the old file stays, and lags.
     /// Errors: files_failed.
     log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {

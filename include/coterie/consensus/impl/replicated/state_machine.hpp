@@ -64,6 +64,8 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
             raft_.refuse_snapshot();
         }
     }
+    // Under fast writes the log would grow to many times the state before this node's turn.
+    if (verifying_.is_in_flight() && applied_bytes_ >= snapshot_bytes_) verifying_.hurry(now);
     if (now >= verifying_.due_at() && has_real_time_) verifying_.postpone_if_running(now);
     // The output has one place for a snapshot.
     if (now >= verifying_.due_at() && !out.snapshot && !verifying_.finish(raft_, now, out))
