@@ -54,7 +54,18 @@ std::int64_t decode_time(coterie::reader& r) {
 
 // The lengths, the flag and an absent deadline take a byte or two each, and a deadline of our time six.
 std::size_t memory_table::entry::encoded_size() const {
+    const std::size_t member_bytes = set.has_value() ? set.read().bytes : 0;
     return key.size() + text.size() + member_bytes + (deadline == 0 ? 5 : 10);
+}
+
+const shared_index<memory_table::name>& memory_table::entry::members() const {
+    static const shared_index<name> none;
+    return set.has_value() ? set.read().members : none;
+}
+
+memory_table::member_set& memory_table::entry::edit_set() {
+    if (!set.has_value()) set = decltype(set)(member_set());
+    return set.edit();
 }
 
 // --- reads ---
@@ -100,7 +111,7 @@ key_page memory_table::scan(std::uint64_t cursor, std::size_t count) const {
             page.cursor = position;
             return false;
         }
-        if (is_live(e)) page.keys.push_back({e.key, !e.members.empty()});
+        if (is_live(e)) page.keys.push_back({e.key, !e.members().empty()});
         cursor = position;
         bytes += e.key.size();
         return true;
@@ -110,12 +121,12 @@ key_page memory_table::scan(std::uint64_t cursor, std::size_t count) const {
 
 bool memory_table::contains(std::string_view key, const std::string& member) const {
     const entry* const set = find_live(key);
-    return set != nullptr && set->members.find(0, member) != nullptr;
+    return set != nullptr && set->members().find(0, member) != nullptr;
 }
 
 void memory_table::each_member(std::string_view key, member_visitor visit) const {
     if (const entry* const set = find_live(key))
-        set->members.visit_from(
+        set->members().visit_from(
             0, [&](std::uint64_t /*rank*/, const name& member) { return visit(member.key); });
 }
 
@@ -127,7 +138,7 @@ void memory_table::change(const std::string& key, Change apply) {
     const auto [e, is_new] = entries_.find_or_add(scan_position(key), key);
     const std::int64_t deadline = e.deadline;
     if (!is_new) bytes_ -= e.encoded_size();
-    if (!is_live(e)) e = {.key = key, .text = {}, .members = {}};
+    if (!is_live(e)) e = {.key = key, .text = {}, .set = {}};
     apply(e);
     bytes_ += e.encoded_size();
     ++writes_;
@@ -140,8 +151,7 @@ void memory_table::set_text(const std::string& key, const std::string& text,
                             std::optional<std::int64_t> deadline) {
     change(key, [&](entry& e) {
         e.text = text;
-        e.members = {};
-        e.member_bytes = 0;
+        e.set = {};
         e.deadline = deadline.value_or(e.deadline);
     });
 }
@@ -166,16 +176,17 @@ std::size_t memory_table::change_set(const std::string& key, std::span<const std
     std::size_t changed = 0;
     bool is_empty = false;
     change(key, [&](entry& e) {
+        member_set& set = e.edit_set();
         std::size_t bytes = 0;
         for (const std::string& member : members) {
             const bool is_change =
-                inserts ? e.members.find_or_add(0, member).second : e.members.erase(0, member);
+                inserts ? set.members.find_or_add(0, member).second : set.members.erase(0, member);
             if (!is_change) continue;
             ++changed;
             bytes += member.size() + 1;
         }
-        e.member_bytes = inserts ? e.member_bytes + bytes : e.member_bytes - bytes;
-        is_empty = e.members.empty();
+        set.bytes = inserts ? set.bytes + bytes : set.bytes - bytes;
+        is_empty = e.members().empty();
     });
     if (is_empty) erase(key);
     return changed;
@@ -197,12 +208,12 @@ void memory_table::end_batch() {
 void memory_table::copy_to(key_table& other) const {
     other.pass_time(time_);
     for (const entry* const e : sorted_by_key()) {
-        if (e->members.empty()) {
+        if (e->members().empty()) {
             other.set_text(e->key, e->text, e->deadline);
             continue;
         }
         std::vector<std::string> members;
-        e->members.for_each([&](const name& member) { members.push_back(member.key); });
+        e->members().for_each([&](const name& member) { members.push_back(member.key); });
         other.change_set(e->key, members, true);
         other.set_deadline(e->key, e->deadline);
     }
@@ -215,7 +226,8 @@ std::uint64_t memory_table::digest() const {
         if (!is_live(e)) return;
         const std::uint64_t salt = salt_of_key(e.key);
         sum += digest_of_value(salt, e.value());
-        e.members.for_each([&](const name& member) { sum += digest_of_member(salt, member.key); });
+        e.members().for_each(
+            [&](const name& member) { sum += digest_of_member(salt, member.key); });
     });
     return sum;
 }
@@ -250,24 +262,25 @@ void codec<kv::memory_table>::encode(writer& w, const kv::memory_table& k) {
         constexpr std::size_t ahead = 8;
         if (i + 2 * ahead < sorted.size()) {
             detail::prefetch(sorted[i + 2 * ahead]);
-            detail::prefetch(&sorted[i + 2 * ahead]->members);
+            detail::prefetch(&sorted[i + 2 * ahead]->set);
             detail::prefetch(sorted[i + ahead]->key.data());
             detail::prefetch(sorted[i + ahead]->text.data());
         }
         const kv::memory_table::entry& e = *sorted[i];
         w.string(e.key);
         w.svarint(e.deadline);
-        w.boolean(!e.members.empty());
-        if (e.members.empty()) {
+        w.boolean(!e.members().empty());
+        if (e.members().empty()) {
             w.string(e.text);
             continue;
         }
-        w.varint(e.members.size());
-        e.members.for_each([&](const auto& member) { w.string(member.key); });
+        w.varint(e.members().size());
+        e.members().for_each([&](const auto& member) { w.string(member.key); });
     }
 }
 
-std::expected<kv::memory_table, decode_error> codec<kv::memory_table>::decode(reader& r) {
+std::expected<kv::memory_table, decode_error> codec<kv::memory_table>::decode(reader& r,
+                                                                              bool keeps_keys) {
     using kv::memory_table;
     memory_table k;
     // Whether a text follows the one before it: each state has one encoding.
@@ -281,9 +294,10 @@ std::expected<kv::memory_table, decode_error> codec<kv::memory_table>::decode(re
     k.time_ = kv::decode_time(r);
     std::vector<kv::shared_index<memory_table::entry>::slot> entries;
     std::vector<kv::shared_index<memory_table::name>::slot> deadlines;
-    for (std::size_t left = r.count(4); left > 0 && r.ok(); --left) {
+    const std::size_t count = r.count(4);
+    for (std::size_t i = 0; i < count && r.ok(); ++i) {
         memory_table::entry e;
-        e.key = next(entries.empty());
+        e.key = next(i == 0);
         const std::string_view last_key = last;
         e.deadline = r.svarint();
         if (!k.is_live(e)) (void)r.fail(decode_errc::invalid_value);
@@ -295,13 +309,16 @@ std::expected<kv::memory_table, decode_error> codec<kv::memory_table>::decode(re
             if (!r.count_memory(size, sizeof(std::string) + 4 * sizeof(void*))) break;
             for (std::size_t n = 0; n < size && r.ok(); ++n) {
                 const std::string member = next(n == 0);
-                e.members.find_or_add(0, member);
-                e.member_bytes += member.size() + 1;
+                if (!keeps_keys) continue;
+                memory_table::member_set& set = e.edit_set();
+                set.members.find_or_add(0, member);
+                set.bytes += member.size() + 1;
             }
         } else {
             e.text = r.value<std::string>();
         }
         last = last_key;
+        if (!keeps_keys) continue;
         k.bytes_ += e.encoded_size();
         if (e.deadline != 0)
             deadlines.push_back(

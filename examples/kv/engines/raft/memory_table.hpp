@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/detail/copy_on_write.hpp>
 #include <coterie/core/wire.hpp>
 
 #include "kv/engines/engine.hpp"
@@ -60,14 +61,19 @@ private:
     struct name {
         std::string key;
     };
+    struct member_set {
+        shared_index<name> members;  // All have the rank 0, so they are sorted.
+        std::size_t bytes = 0;
+    };
     struct entry {
         std::string key;
         std::int64_t deadline = 0;  // 0: none
         std::string text;
-        shared_index<name> members;  // A string has none. All have the rank 0, so they are sorted.
-        std::size_t member_bytes = 0;
+        coterie::detail::copy_on_write<member_set> set;  // A string pays only for the pointer.
 
-        [[nodiscard]] key_value value() const { return {deadline, members.size(), text}; }
+        [[nodiscard]] const shared_index<name>& members() const;
+        [[nodiscard]] member_set& edit_set();
+        [[nodiscard]] key_value value() const { return {deadline, members().size(), text}; }
         [[nodiscard]] std::size_t encoded_size() const;
     };
 
@@ -87,10 +93,22 @@ private:
     std::size_t writes_ = 0;  // in this batch
 };
 
+/// Decoding it checks the encoding of a table, and keeps no key. So verifying a snapshot builds no second table.
+struct skipped_table {};
+
 }  // namespace kv
 
 template <>
 struct coterie::codec<kv::memory_table> {
     static void encode(writer& w, const kv::memory_table& k);
-    static std::expected<kv::memory_table, decode_error> decode(reader& r);
+    static std::expected<kv::memory_table, decode_error> decode(reader& r, bool keeps_keys = true);
+};
+
+template <>
+struct coterie::codec<kv::skipped_table> {
+    static void encode(writer& w, kv::skipped_table /*none*/) { encode_to(w, kv::memory_table()); }
+    static std::expected<kv::skipped_table, decode_error> decode(reader& r) {
+        (void)codec<kv::memory_table>::decode(r, false);
+        return r.result(kv::skipped_table());
+    }
 };
