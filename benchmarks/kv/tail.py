@@ -104,8 +104,8 @@ class Bench:
         return Phase(running.result(), fewest, term_of(servers) - term)
 
     def phases(self, system: str, rate: float) -> dict[str, Phase]:
-        # kv takes a snapshot when its log has grown by the size of the state, or by 64 MiB if that is more.
-        writes = (LEAST_SNAPSHOTS + 1) * self.keys * max(1, 68 / self.options.megabytes)
+        # kv takes a snapshot when its log has grown by the size of the state, or by 16 MiB if that is more.
+        writes = (LEAST_SNAPSHOTS + 1) * self.keys * max(1, 17 / self.options.megabytes)
         with self.filled(system) as servers:
             steady = self.phase(servers, writes / rate, f"-rate={rate}")
             if system == "kv" and steady.snapshots < LEAST_SNAPSHOTS:

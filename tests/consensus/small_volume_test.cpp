@@ -136,3 +136,9 @@ TEST_CASE("fast writes do not fill a small volume while a snapshot waits for its
     small_volumes c({"a"}, false);
     for (int i = 0; i < 60; ++i) c.write(2'000'000);
 }
+
+TEST_CASE("records that are much larger than their commands do not fill a small volume") {
+    // Each record holds the name of the node that got the vote.
+    small_volumes c({std::string(127, 'a')}, false);
+    for (int i = 0; i < 290'000; ++i) c.write(0);
+}

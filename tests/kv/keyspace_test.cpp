@@ -356,7 +356,9 @@ TEST_CASE("damaged bytes are refused, or are other keys") {
             }
     };
     damage(encode(keys), [](const std::vector<std::byte>& wrong) {
-        if (const auto read = decode<kv::keyspace>(wrong)) REQUIRE(encode(*read) == wrong);
+        const auto read = decode<kv::keyspace>(wrong);
+        if (read.has_value()) REQUIRE(encode(*read) == wrong);
+        REQUIRE(decode<kv::keyspace::verified_as>(wrong).has_value() == read.has_value());
     });
     damage(encode(batch), [&](const std::vector<std::byte>& wrong) {
         const auto read = decode<kv::command_batch>(wrong);

@@ -130,7 +130,7 @@ class Nodes(TrialTest):
     def snapshot_causes_no_election(self, network, transport):
         cluster = NamedCluster(network, transport).start().serves()
         cluster.kill("c")
-        # The log is compacted after 64 MiB. The keys repeat, so the snapshot has 4 MB.
+        # The log is compacted after 16 MiB. The keys repeat, so the snapshot has 4 MB.
         value = os.urandom(100_000)
         for number in range(900):
             cluster.insist("a", OK, "SET", number % 40, value)

@@ -194,6 +194,8 @@ TEST_CASE("Failover") {
 TEST_CASE("Snapshots", "[slow]") {
     operated_log c(shipping_mode::semi_synchronous, {"a", "b", "c"});
     c.crash("c");
+    for (const char* name : {"a", "b"})
+        c.world.at(c.id_of(name)).disk().set_profile({.capacity = 50'000'000});
     c.command_bytes = std::size_t{1} << 20;
     c.wait_for("a", leader_follower_event::snapshot_due);
     c.command_bytes = sizeof(std::uint64_t);

@@ -38,7 +38,7 @@ struct sqlite_state_options {
     /// Bytes in memory: half for the pages of reads, a quarter for those of writes, and a quarter for writes that wait.
     /// The batch in flight may take another quarter.
     std::size_t cache_bytes = std::size_t{32} << 20;
-    /// A checkpoint begins when SQLite's write-ahead log has this size in bytes.
+    /// A checkpoint begins when SQLite's write-ahead log has this size in bytes, or has outgrown both the file and 4 MiB.
     std::size_t log_bytes = std::size_t{64} << 20;
     const char* vfs = nullptr;  ///< the name of SQLite's file layer; null: that of the system
 

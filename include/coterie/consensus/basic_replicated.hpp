@@ -66,6 +66,8 @@ concept applies_commands =
 ///
 /// A state whose copies are cheap may have `static constexpr bool copies_on_write = true` and `std::size_t encoded_size()
 /// const`, which estimates its encoding quickly. A large snapshot is then encoded from a copy, on another thread.
+/// Each snapshot is verified by decoding it. `using verified_as = T` spares that second state, if the codec of `T` accepts
+/// the same bytes and keeps nothing.
 ///
 /// For rolling upgrades it may have `static constexpr std::uint32_t machine_version`, and with it `static std::uint32_t
 /// required_version(const command&)`. Unless it has both, all versions are 0. See docs/rolling-upgrades.md.
@@ -443,7 +445,10 @@ private:
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] expected<void, decode_error> load_state(std::span<const std::byte> state);
     [[nodiscard]] static bool decodes(std::span<const std::byte> state) {
-        return decode_state<Machine>(state).has_value();
+        if constexpr (requires { typename Machine::verified_as; })
+            return decode_state<typename Machine::verified_as>(state).has_value();
+        else
+            return decode_state<Machine>(state).has_value();
     }
     bool is_readable(std::span<const std::byte> own_state);
     [[nodiscard]] bool is_verified_in_background(std::size_t state_bytes) const noexcept {
@@ -472,6 +477,7 @@ private:
 
     std::size_t applied_bytes_ = 0;  // since the last snapshot
     std::size_t snapshot_bytes_ = 0;
+    persist_token counted_ = 0;  // The last record whose overhead was added to `applied_bytes_`.
     bool has_used_options_ = false;  // An entry of ec43dc4 was applied since the last snapshot.
     std::optional<raft_errc> stopped_by_;  // Why this node takes no part.
     std::uint64_t unreadable_snapshots_ = 0;

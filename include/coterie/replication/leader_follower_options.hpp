@@ -64,7 +64,7 @@ struct leader_follower_options {
     /// The bytes of entries that are not acknowledged. Above it, appends are refused.
     std::size_t max_waiting_bytes = std::size_t{32} << 20;
     /// The bytes of all entries in memory. Above it, appends are refused until a snapshot is saved. The event
-    /// `snapshot_due` comes at half of it. A follower that no snapshot can relieve holds up to twice this or twice the
+    /// `snapshot_due` comes by half of it. A follower that no snapshot can relieve holds up to twice this or twice the
     /// default, whichever is more. A leader keeps up to a quarter of it for a follower that gets a state.
     std::size_t max_log_bytes = std::size_t{256} << 20;
     /// The bytes of entries that stay after a snapshot, for followers that are a little behind.

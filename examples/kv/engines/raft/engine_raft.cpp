@@ -48,8 +48,8 @@ using event_kind = coterie::consensus::replicated_event_kind;
 // Bytes of the commands that go together. A node applies them in one step, which takes longer on disk.
 constexpr std::size_t batch_in_memory = std::size_t{1} << 20;
 constexpr std::size_t batch_on_disk = std::size_t{128} << 10;
-// A snapshot of many small keys costs about as much as writing them. The log frees its disk in segments of this size anyway.
-constexpr std::size_t snapshot_after_in_memory = std::size_t{64} << 20;
+// No snapshot can free the disk of entries in flight, so a burst above these bytes waits in memory.
+constexpr std::size_t most_in_flight = std::size_t{4} << 20;
 constexpr std::size_t most_waiting = std::size_t{64} << 20;  // bytes of commands without a leader
 // Every node keeps the replies to an entry of the log for a while.
 constexpr std::size_t most_logged_replies = std::size_t{16} << 20;
@@ -320,9 +320,17 @@ private:
         return true;
     }
 
+    [[nodiscard]] std::size_t bytes_in_flight() const {
+        std::size_t bytes = 0;
+        for (const auto& [number, requests] : submitted_)
+            for (const request& r : requests) bytes += r.bytes;
+        return bytes;
+    }
+
     /// Returns: false where the protocol has no room for it now.
     template <class Output>
     bool submit(shared_keys& k, steady_time now, Output& out) {
+        if (bytes_in_flight() >= most_in_flight) return false;
         const auto number = k.submit(next_.commands, now, out);
         using coterie::consensus::raft_errc;
         const bool is_too_large = !number.has_value() && number.error() == raft_errc::too_large;
@@ -586,7 +594,6 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_raft_engine(
     limits.raft.heartbeat_interval = options.election_timeout / 10;
     limits.raft.priority = options.priority;
     limits.max_state_bytes = options.max_state_bytes;
-    if (options.rows == nullptr) limits.snapshot_after_bytes = snapshot_after_in_memory;
     const bool founds = is_founded(options.founding);
     const auto keys = node.add(
         "keys",

@@ -87,6 +87,7 @@ public:
     using command = command_batch;
     using answer = std::vector<std::string>;  ///< a reply to each operation
     using in_memory = keyspace;  ///< A state on disk imports the snapshots of one in memory.
+    using verified_as = skipped_table;
     static constexpr std::string_view backup_label = "kv keys";
     static constexpr bool copies_on_write = true;  ///< So a snapshot is encoded on another thread.
 

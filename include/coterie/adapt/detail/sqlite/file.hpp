@@ -99,6 +99,10 @@ public:
 
     /// Returns where the log ends. That is unknown before the first commit or checkpoint.
     [[nodiscard]] std::optional<std::int64_t> log_end() const noexcept { return log_end_; }
+    /// Returns the size that the file has after a checkpoint, or 0 after an error.
+    [[nodiscard]] std::int64_t size() const noexcept {
+        return std::int64_t{ask("PRAGMA page_count").value_or(0)} * page_bytes_;
+    }
     [[nodiscard]] sqlite3_file* log() const noexcept { return connection_.log(); }
     /// Copies the log into the file, in one of SQLite's modes. A failure loses nothing. Requires: no transaction.
     int checkpoint(int mode) noexcept;

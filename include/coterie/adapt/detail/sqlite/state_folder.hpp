@@ -42,8 +42,12 @@ public:
 
     /// Makes changes durable. Requires: they end with a commit.
     void write(const state_changes& changes);
-    [[nodiscard]] std::int64_t log_bytes() const noexcept {
-        return state_->file().log_end().value_or(0);
+    /// The log of a small state does not grow to `most_bytes`, which could fill a small volume.
+    [[nodiscard]] bool is_checkpoint_due(std::size_t most_bytes) const noexcept {
+        constexpr std::int64_t least_bytes = 4 << 20;
+        const std::int64_t bytes = state_->file().log_end().value_or(0);
+        return std::cmp_greater_equal(bytes, most_bytes) ||
+               (bytes >= least_bytes && bytes >= state_->file().size());
     }
     void checkpoint() {
         if (!error_) state_->checkpoint();

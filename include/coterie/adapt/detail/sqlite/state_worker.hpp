@@ -156,7 +156,7 @@ inline void state_worker::write(std::shared_ptr<const state_changes> changes) {
             durable_ = changes->index;
             is_writing_ = false;
         });
-        if (std::cmp_greater_equal(folder_.log_bytes(), settings_.log_bytes)) folder_.checkpoint();
+        if (folder_.is_checkpoint_due(settings_.log_bytes)) folder_.checkpoint();
     });
 }
 

@@ -135,6 +135,7 @@ auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     if constexpr (encodable<S>)
         if (!is_on_disk()) loaded = load_state(s.state);
     if (loaded.has_value()) raft_.restore(token, s);
+    counted_ = token;
     return loaded;
 }
 
@@ -157,6 +158,13 @@ void basic_replicated<S, M>::stop_as_too_old(steady_time now, output& out) {
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
     if (stopped_by_) return;
+    // A record also has its frames, a term and a vote, which outweigh a small command. That matters only in a long log.
+    constexpr persist_token least_records = 4'096;
+    if (token >= counted_ + least_records) {
+        const std::size_t overhead = 64 + name_.size();
+        applied_bytes_ += static_cast<std::size_t>(token - counted_) * overhead;
+        counted_ = token;
+    }
     raft_.persisted(token, now, out);
     settle(now, out);
 }

@@ -48,7 +48,15 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
 
 template <class M>
 void basic_leader_follower<M>::note_length(output& out) {
-    if (is_length_told_ || log_.memory(log_.base(), log_.last()) < options_.max_log_bytes / 2)
+    if (is_length_told_) return;
+    // On disk each entry may have a record of its own, which outweighs a small command.
+    constexpr std::uint64_t record_overhead = 64;
+    constexpr std::size_t least_bytes = std::size_t{16} << 20;
+    const std::uint64_t first = std::clamp(saved_, log_.base(), log_.last());
+    const std::uint64_t last = std::clamp(applied_, first, log_.last());
+    const std::uint64_t freed = log_.memory(first, last) + (last - first) * record_overhead;
+    if (freed < std::max(least_bytes, saved_bytes_) &&
+        log_.memory(log_.base(), log_.last()) < options_.max_log_bytes / 2)
         return;
     is_length_told_ = true;
     tell({.what = kind::snapshot_due}, out);

@@ -49,6 +49,7 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
                                  .log = log_.part(base, log_.last(), true),
                                  .state = {},
                                  .members = stored_members()}};
+    saved_bytes_ = state.size();
     out.snapshot->snapshot.state = std::move(state);
 }
 
