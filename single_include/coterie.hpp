@@ -42460,6 +42460,12 @@ public:
         }
     }
 
+    log_result<void> commit(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
+        append(files, now, salt);
+        if (const auto usable = files.usable(); !usable.has_value() || size_ == 0) return usable;
+        return files.sync(files.path(name));
+    }
+
     log_result<void> replace(log_files<Files>& files, const log_progress& now, std::uint32_t salt) {
         size_ = 0;
         const std::string fresh = files.path(new_name);
@@ -42502,7 +42508,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct record_log_options {
 
-    std::uint64_t segment_bytes = 64 * 1024 * 1024;
+    std::uint64_t segment_bytes = 4 * 1024 * 1024;
 
     std::uint64_t max_record_bytes = 64 * 1024 * 1024;
 
@@ -42579,6 +42585,7 @@ private:
     struct segment {
         std::uint64_t first;
         std::uint64_t size;
+        bool is_inherited = false;
     };
     struct snapshot {
         std::uint64_t covers;
@@ -42609,6 +42616,8 @@ private:
     void mark_synced();
     [[nodiscard]] std::size_t covered_segments() const noexcept;
     void remove_covered();
+    result<void> trim_first_segment();
+    result<void> copy_uncovered();
     void skip_to_covered() noexcept;
     result<void> put_in_snapshot(snapshot& begun, std::span<const std::byte> data);
 
@@ -42704,7 +42713,7 @@ void record_log<Files>::mark_synced() {
 
 template <file_system Files>
 auto record_log<Files>::begin_segment() -> result<void> {
-    if (appending_) {
+    if (appending_ && synced_ < written_) {
         if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
         synced_ = written_;
     }
@@ -42721,8 +42730,9 @@ auto record_log<Files>::add_segment(segment fresh) -> result<void> {
 
     if (!segments_.empty() && segments_.back().first == fresh.first) segments_.pop_back();
     segments_.push_back(fresh);
-    appending_ = true;
+    const bool was_appending = std::exchange(appending_, true);
     remove_covered();
+    if (was_appending) return progress_.commit(files_, progress(), salt_);
     return progress_.replace(files_, progress(), salt_);
 }
 
@@ -42738,6 +42748,49 @@ void record_log<Files>::remove_covered() {
     const std::size_t count = covered_segments();
     for (std::size_t i = 0; i < count; ++i) files_.remove(path(segments_[i]));
     segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+template <file_system Files>
+auto record_log<Files>::trim_first_segment() -> result<void> {
+    const segment old = segments_.front();
+    if (!old.is_inherited || old.first > covered_ || old.size / 2 <= options_.segment_bytes)
+        return {};
+
+    result<void> done = segments_.size() == 1 ? begin_segment() : result<void>();
+    if (done.has_value() && segments_.front().is_inherited) done = copy_uncovered();
+    if (done.has_value() || !can_repeat(done.error().code)) return done;
+    files_.remove(new_segment());
+    return {};
+}
+
+template <file_system Files>
+auto record_log<Files>::copy_uncovered() -> result<void> {
+    const segment old = segments_.front();
+    auto records = open(old);
+    if (!records.has_value()) return unexpected(records.error());
+    while (records->number() <= covered_)
+        if (const auto skipped = records->next_whole(); !skipped.has_value())
+            return unexpected(skipped.error());
+
+    detail::file_window<Files> file(files_.files(), path(old), old.size);
+    const auto salt = detail::read_header(file, 'r', old.first);
+    if (!salt.has_value()) return unexpected(salt.error());
+    const auto size =
+        files_.make(new_segment(), {.kind = 'r', .number = covered_ + 1, .salt = *salt});
+    if (!size.has_value()) return unexpected(size.error());
+    segment fresh{.first = covered_ + 1, .size = *size};
+    constexpr std::uint64_t step = 1024 * 1024;
+    for (std::uint64_t at = records->offset(); at < old.size; at += step) {
+        const auto part = file.view(at, static_cast<std::size_t>(std::min(step, old.size - at)));
+        if (!part.has_value()) return unexpected(part.error());
+        const auto done = files_.put(new_segment(), fresh.size, *part);
+        if (!done.has_value()) return done;
+    }
+    if (const auto done = files_.publish(new_segment(), path(fresh)); !done.has_value())
+        return done;
+    files_.remove(path(old));
+    segments_.front() = fresh;
+    return {};
 }
 
 template <file_system Files>
@@ -42821,6 +42874,7 @@ auto record_log<Files>::finish_snapshot() -> result<void> {
     snapshot_size_ = finished.size;
     if (covered_ >= next_) skip_to_covered();
     remove_covered();
+    if (const auto trimmed = trim_first_segment(); !trimmed.has_value()) return trimmed;
     return progress_.replace(files_, progress(), salt_);
 }
 
@@ -42859,7 +42913,7 @@ auto record_log<Files>::recover() -> result<void> {
     if (!found.has_value()) return unexpected(found.error());
     for (const file_entry& f : *found)
         if (const auto first = detail::number_in(f.name, ".log"))
-            segments_.push_back({.first = *first, .size = f.size});
+            segments_.push_back({.first = *first, .size = f.size, .is_inherited = true});
     std::sort(segments_.begin(), segments_.end(),
               [](const segment& a, const segment& b) { return a.first < b.first; });
     salt_ = static_cast<std::uint32_t>(
@@ -42890,8 +42944,10 @@ auto record_log<Files>::repair() -> result<void> {
         if (!copied.has_value()) return copied;
     }
     leftovers_.reset();
+    if (segments_.empty()) return {};
+    if (const auto trimmed = trim_first_segment(); !trimmed.has_value()) return trimmed;
 
-    if (segments_.empty() || progress_.last() == progress()) return {};
+    if (progress_.last() == progress()) return {};
     return progress_.replace(files_, progress(), salt_);
 }
 
@@ -43200,7 +43256,9 @@ COTERIE_DETAIL_DECL expected<void, record_log_error> group_commit::write_part(sn
         s.written = 0;
     }
     std::span<const std::byte> part = std::span<const std::byte>(s.bytes).subspan(s.written);
-    if (part.size() > snapshot_part) part = part.first(snapshot_part);
+
+    const std::size_t most = snapshot_part + 2 * under_way_.bytes.size();
+    if (part.size() > most) part = part.first(most);
     auto added = log_->add_to_snapshot(part);
     if (added.has_value())
         s.written += part.size();
@@ -45020,7 +45078,12 @@ std::optional<host_error> hosted<P>::recover() {
         }
     };
     const auto replay = [this](persist_token number, reader& r) -> std::optional<std::string> {
+        [[maybe_unused]] reader unread = r;
         const auto found = decode_version<typename P::record>(r);
+        if constexpr (requires { protocol_.explain_undecodable(unread); }) {
+            std::string why = found.has_value() ? "" : protocol_.explain_undecodable(unread);
+            if (!why.empty()) return why;
+        }
         if (!found.has_value()) return detail::refusal_of("", found.error());
         if (!r.finish()) return detail::refusal_of("", r.error());
         return detail::failure_of(
@@ -49971,6 +50034,10 @@ enum class backup_errc : std::uint8_t {
     storage,
 
     cancelled,
+
+    jump_too_large,
+
+    removed,
 };
 
 [[nodiscard]] constexpr const char* describe(backup_errc code) noexcept {
@@ -49990,6 +50057,8 @@ enum class backup_errc : std::uint8_t {
         case backup_errc::bad_identity: return "invalid first voters";
         case backup_errc::storage: return "storage error";
         case backup_errc::cancelled: return "cancelled";
+        case backup_errc::jump_too_large: return "the jump takes the revision above 2^61";
+        case backup_errc::removed: return "this node was removed from its cluster";
     }
     return "unknown backup error";
 }
@@ -50142,13 +50211,15 @@ public:
 
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
 
+    [[nodiscard]] std::uint64_t failed_accesses() const noexcept { return failures_; }
+
 protected:
     state_store() = default;
     state_store(state_store&&) noexcept = default;
     state_store& operator=(state_store&&) noexcept = default;
 
     void fail(std::string why) const {
-        if (failure_.empty()) failure_ = std::move(why);
+        if (failures_++ == 0) failure_ = why.empty() ? "unknown error" : std::move(why);
     }
 
 private:
@@ -50176,6 +50247,7 @@ private:
     virtual store_progress poll() = 0;
 
     mutable std::string failure_;
+    mutable std::uint64_t failures_ = 0;
     std::vector<row_change> changes_;
     detail::row_digest digest_;
     std::uint64_t prefetches_ = 0;
@@ -50514,7 +50586,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 inline constexpr std::array backup_magic{std::byte{0x89}, std::byte{'C'},  std::byte{'B'},
                                          std::byte{'K'},  std::byte{'\r'}, std::byte{'\n'},
                                          std::byte{0x1A}, std::byte{'\n'}};
-inline constexpr std::uint8_t backup_version = 1;
+
+inline constexpr std::uint8_t backup_version = 2;
 
 inline constexpr std::size_t backup_head_bytes = 18;
 inline constexpr std::size_t largest_backup_frame = std::size_t{1} << 30;
@@ -50524,10 +50597,12 @@ inline constexpr std::uint32_t crc32c_residue = 0x4867'4BC7;
 struct backup_head {
     bool has_rows = false;
     std::uint32_t label = 0;
+    bool has_cluster_version = false;
 };
 struct backup_end {
     std::uint64_t index = 0;
     std::uint64_t cluster_id = 0;
+    std::uint32_t cluster_version = 0;
 };
 
 template <class Machine>
@@ -50540,7 +50615,7 @@ template <class Machine>
 [[nodiscard]] inline std::vector<std::byte> encode_backup_head(const backup_head& head) {
     std::vector<std::byte> bytes(backup_magic.begin(), backup_magic.end());
     writer w(bytes);
-    w.version(backup_version);
+    w.version(head.has_cluster_version ? 2 : 1);
     w.boolean(head.has_rows);
     w.fixed(head.label);
     w.fixed(crc32c(bytes));
@@ -50552,6 +50627,7 @@ template <class Machine>
     writer w(bytes);
     w.varint(end.index);
     w.varint(end.cluster_id);
+    if (end.cluster_version != 0) w.fixed(end.cluster_version);
     return bytes;
 }
 
@@ -50579,10 +50655,14 @@ public:
         if (crc32c(all.first(backup_head_bytes)) != crc32c_residue)
             return damaged("wrong checksum in the head", 0);
         reader r(all.subspan(backup_magic.size()));
-        if (const auto version = r.fixed<std::uint8_t>(); version != backup_version)
+        const auto version = r.fixed<std::uint8_t>();
+        if (version == 0 || version > backup_version)
             return unexpected(backup_error{backup_errc::unsupported_version,
                                            "version " + std::to_string(version)});
-        const backup_head head{.has_rows = r.boolean(), .label = r.fixed<std::uint32_t>()};
+        has_cluster_version_ = version == 2;
+        const backup_head head{.has_rows = r.boolean(),
+                               .label = r.fixed<std::uint32_t>(),
+                               .has_cluster_version = has_cluster_version_};
         if (!r.ok()) return damaged("invalid head", 0);
         frames_.add(0, all.subspan(backup_head_bytes));
         return head;
@@ -50635,7 +50715,8 @@ private:
     }
     result<backup_end> read_end(std::span<const std::byte> body, std::uint64_t offset) {
         reader r(body);
-        const backup_end end{.index = r.varint(), .cluster_id = r.varint()};
+        backup_end end{.index = r.varint(), .cluster_id = r.varint()};
+        if (has_cluster_version_) end.cluster_version = r.fixed<std::uint32_t>();
         if (!r.finish()) return damaged("invalid frame", offset);
         const std::uint64_t size = consumed() + sizeof sum_;
         while (size_ <= size) {
@@ -50651,6 +50732,7 @@ private:
 
     Source* source_;
     row_receiver frames_;
+    bool has_cluster_version_ = false;
     std::uint64_t size_ = 0;
     std::uint32_t sum_ = 0;
     std::uint32_t last_bytes_ = 0;
@@ -50747,6 +50829,8 @@ struct configuration {
     std::string election_rule{};
 
     std::string commit_rule{};
+
+    std::uint32_t version = 0;
 
     [[nodiscard]] bool is_joint() const noexcept { return !outgoing.empty(); }
 
@@ -51000,6 +51084,7 @@ void configuration::append_to(Out& out) const {
     if (auto_leave) out.append(" autoleave");
     if (!election_rule.empty()) append_names(" elections=(", {election_rule});
     if (!commit_rule.empty()) append_names(" commits=(", {commit_rule});
+    if (version != 0) out.append(" version=" + std::to_string(version));
 }
 
 #if COTERIE_DETAIL_DEFINITIONS
@@ -51137,6 +51222,10 @@ struct coterie::codec<coterie::consensus::configuration> {
     static expected<configuration, decode_error> decode(reader& r);
 
 private:
+
+    static constexpr unsigned auto_leave_flag = 1;
+    static constexpr unsigned version_flag = 2;
+
     static std::size_t count(reader& r) {
         const std::size_t size = r.count();
         if (size > consensus::max_members) (void)r.fail(decode_errc::invalid_value);
@@ -51162,7 +51251,9 @@ COTERIE_DETAIL_DECL void coterie::codec<coterie::consensus::configuration>::enco
         w.string(disk.node);
         w.fixed(disk.number);
     }
-    w.boolean(c.auto_leave);
+    w.fixed(static_cast<std::uint8_t>((c.auto_leave ? auto_leave_flag : 0) |
+                                      (c.version != 0 ? version_flag : 0)));
+    if (c.version != 0) w.fixed(c.version);
     w.string(c.election_rule);
     w.string(c.commit_rule);
 }
@@ -51177,7 +51268,11 @@ COTERIE_DETAIL_DECL auto coterie::codec<coterie::consensus::configuration>::deco
         std::string node = text(r, consensus::max_name);
         c.disks.push_back({std::move(node), r.fixed<std::uint64_t>()});
     }
-    c.auto_leave = r.boolean();
+    const unsigned flags = r.fixed<std::uint8_t>();
+    c.auto_leave = (flags & auto_leave_flag) != 0;
+    if ((flags & version_flag) != 0) c.version = r.fixed<std::uint32_t>();
+    if ((flags & ~auto_leave_flag) != (c.version != 0 ? version_flag : 0))
+        return r.fail(decode_errc::invalid_value);
     c.election_rule = text(r, consensus::max_rule);
     c.commit_rule = text(r, consensus::max_rule);
     if (r.ok() && !c.validate().has_value()) return r.fail(decode_errc::invalid_value);
@@ -51246,6 +51341,8 @@ struct raft_options {
     std::uint64_t kept_entries = 4'096;
 
     std::size_t max_catch_up_bytes = std::size_t{64} << 20;
+
+    std::uint32_t priority = 0;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_NO_LIMIT(election_timeout, "nodes store it as a promise not to vote");
@@ -51346,6 +51443,27 @@ private:
     std::size_t bytes_ = 0;
 };
 
+namespace detail {
+
+struct member_report {
+    steady_time asked_at = steady_time::min();
+    std::uint64_t term = 0;
+    std::uint64_t ticket = 0;
+    std::uint32_t machine_version = 0;
+    std::uint32_t cluster_version = 0;
+};
+
+struct leadership_offer {
+    std::uint32_t priority = 0;
+    std::uint64_t start = 0;
+    steady_time heard_at = steady_time::min();
+    std::uint64_t target = 0;
+    steady_time target_at = steady_time::min();
+    steady_time due_at = steady_time::max();
+};
+
+}
+
 struct peer_progress {
 
     std::string name{};
@@ -51379,6 +51497,9 @@ struct peer_progress {
     detail::transfer_window transfer{};
     detail::transfer_backoff backoff{};
     std::uint64_t rows_received = 0;
+    detail::member_report report{};
+    detail::leadership_offer offer{};
+    std::uint64_t short_terms = 0;
 
     void probe() noexcept { begin(progress_state::probe); }
 
@@ -51496,6 +51617,14 @@ enum class raft_errc : std::uint8_t {
     node_stopped,
 
     transfer_failed,
+
+    removed,
+
+    needs_version,
+
+    old_member,
+
+    old_program,
 };
 
 [[nodiscard]] constexpr const char* describe(raft_errc code) noexcept {
@@ -51523,6 +51652,10 @@ enum class raft_errc : std::uint8_t {
         case raft_errc::storage_failed: return "the state store has failed";
         case raft_errc::node_stopped: return "this node has stopped";
         case raft_errc::transfer_failed: return "the leadership transfer has failed";
+        case raft_errc::removed: return "this node was removed from its cluster";
+        case raft_errc::needs_version: return "the command needs a higher cluster version";
+        case raft_errc::old_member: return "a member does not support this version";
+        case raft_errc::old_program: return "this program is too old for its cluster";
     }
     return "unknown raft error";
 }
@@ -51542,6 +51675,7 @@ struct raft_event {
         other_cluster,
         log_reverted,
         snapshot_failed,
+        removed,
     };
     using enum kind;
 
@@ -51564,6 +51698,13 @@ struct follower_status {
     std::uint64_t snapshot_received = 0;
 
     std::uint64_t snapshot_size = 0;
+};
+
+struct member_version {
+    std::string node;
+    bool has_responded = false;
+    std::uint32_t machine_version = 0;
+    std::uint32_t cluster_version = 0;
 };
 
 struct raft_status {
@@ -51594,6 +51735,9 @@ struct raft_status {
     std::uint64_t snapshot_size = 0;
 
     std::vector<std::string> awaited{};
+    bool is_removed = false;
+    std::uint32_t machine_version = 0;
+    std::uint32_t cluster_version = 0;
 
     void append_to(std::string& out) const;
 };
@@ -51636,9 +51780,195 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
     std::string names;
     for (const std::string& name : awaited) names += (names.empty() ? "" : " ") + name;
     if (!names.empty()) append_field(out, "awaited", names);
+    if (is_removed) append_field(out, "is_removed", is_removed);
+    if (machine_version == 0) return;
+    append_field(out, "machine_version", machine_version);
+    append_field(out, "cluster_version", cluster_version);
 }
 
 #endif
+
+}
+
+// <coterie/consensus/detail/raft_notice.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
+
+enum class notice_kind : std::uint8_t {
+    inquiry,
+    report,
+    offer,
+    removal,
+    change_request,
+    change_response,
+};
+
+struct change_outcome {
+    std::uint64_t ticket = 0;
+    std::uint64_t request = 0;
+    std::uint64_t index = 0;
+    raft_errc refusal{};
+};
+
+struct raft_notice {
+    notice_kind kind{};
+    std::uint64_t number = 0;
+
+    std::uint64_t start = 0;
+    std::uint64_t applied = 0;
+    std::uint64_t applied_term = 0;
+    configuration members;
+    std::uint32_t machine_version = 0;
+    std::uint32_t priority = 0;
+
+    std::uint64_t ticket = 0;
+    std::vector<member_change> changes;
+    std::uint32_t raised_version = 0;
+    change_outcome outcome;
+};
+
+}
+
+template <>
+struct coterie::codec<coterie::consensus::detail::raft_notice> {
+    using notice = consensus::detail::raft_notice;
+
+    static void encode(writer& w, const notice& n) {
+        w.fixed(static_cast<std::uint8_t>(n.kind));
+        for (const std::uint64_t number : {n.number, n.start, n.applied, n.applied_term, n.ticket,
+                                           n.outcome.ticket, n.outcome.request, n.outcome.index})
+            w.varint(number);
+        for (const std::uint32_t number : {n.machine_version, n.priority, n.raised_version})
+            w.fixed(number);
+        w.fixed(static_cast<std::uint8_t>(n.outcome.refusal));
+        codec<consensus::configuration>::encode(w, n.members);
+        w.varint(n.changes.size());
+        for (const consensus::member_change& change : n.changes) {
+            w.fixed(static_cast<std::uint8_t>(change.what));
+            w.string(change.node);
+        }
+    }
+
+    static expected<notice, decode_error> decode(reader& r) {
+        notice n;
+        n.kind = read_up_to(r, consensus::detail::notice_kind::change_response);
+        for (std::uint64_t* number : {&n.number, &n.start, &n.applied, &n.applied_term, &n.ticket,
+                                      &n.outcome.ticket, &n.outcome.request, &n.outcome.index})
+            *number = r.varint();
+        for (std::uint32_t* number : {&n.machine_version, &n.priority, &n.raised_version})
+            *number = r.fixed<std::uint32_t>();
+        n.outcome.refusal = read_up_to(r, consensus::raft_errc::old_program);
+        n.members = r.value<consensus::configuration>();
+        for (std::size_t left = r.count(2); left != 0; --left) {
+            if (!r.ok() || !r.count_memory(1, sizeof(consensus::member_change))) break;
+            const consensus::change_kind what = read_up_to(r, consensus::change_kind::remove);
+            n.changes.push_back({what, r.value<std::string>()});
+        }
+        return r.result(std::move(n));
+    }
+
+private:
+    template <class Enum>
+    static Enum read_up_to(reader& r, Enum last) {
+        const auto value = static_cast<Enum>(r.fixed<std::uint8_t>());
+        if (value > last) (void)r.fail(decode_errc::invalid_value);
+        return value;
+    }
+};
+
+// <coterie/consensus/detail/change_proposal.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
+
+class change_proposal {
+public:
+
+    using outcome = expected<std::uint64_t, raft_errc>;
+
+    change_proposal(std::vector<member_change> changes, std::uint32_t raised_version) {
+        request_.kind = notice_kind::change_request;
+        request_.changes = std::move(changes);
+        request_.raised_version = raised_version;
+    }
+
+    [[nodiscard]] const std::vector<member_change>& changes() const noexcept {
+        return request_.changes;
+    }
+
+    [[nodiscard]] const configuration& before() const noexcept { return request_.members; }
+
+    [[nodiscard]] std::uint64_t term() const noexcept { return term_; }
+
+    [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
+
+    template <class Raft>
+    std::optional<outcome> poll(Raft& raft, steady_time now, typename Raft::output& out) {
+        raft.wake(now, out);
+        std::optional<outcome> found =
+            has_begun_ ? await_response(raft, now, out) : begin(raft, now, out);
+        if (!found.has_value() || found->has_value()) return found;
+        const raft_errc why = found->error();
+        if (why == raft_errc::change_pending || why == raft_errc::handing_over) return {};
+        return found;
+    }
+
+private:
+    template <class Raft>
+    std::optional<outcome> begin(Raft& raft, steady_time now, typename Raft::output& out) {
+        request_.members = raft.members();
+        if (std::exchange(term_, raft.term()) != term_) asked_since_.reset();
+        if (raft.role() == raft_role::leader) {
+            const outcome index = raft.begin_change(request_, now, out);
+            has_begun_ = index.has_value();
+            return index;
+        }
+        if (raft.self_ == Raft::nobody) return unexpected(raft_errc::not_leader);
+        if (raft.leader().empty()) return {};
+
+        const member_report* const report = raft.report_of(raft.leader());
+        if (!asked_since_.has_value()) asked_since_ = now;
+
+        if (raft.last_index() > 0 && report != nullptr && report->term == term_ &&
+            report->asked_at >= *asked_since_) {
+            request_.ticket = report->ticket;
+            request_.number = raft.start_number_ + ++raft.change_requests_;
+            has_begun_ = true;
+            send_at_ = now;
+            return await_response(raft, now, out);
+        }
+
+        if (raft.silent_since_ >= saturating_add(*asked_since_, raft.options_.election_timeout / 2))
+            return unexpected(raft_errc::not_leader);
+        if (is_time_to_send(raft, now)) raft.inquire(raft.leader(), now, out);
+        return {};
+    }
+
+    template <class Raft>
+    std::optional<outcome> await_response(Raft& raft, steady_time now, typename Raft::output& out) {
+        const change_outcome* const response = raft.find_outcome(term_, request_.ticket);
+        if (response == nullptr) {
+            if (raft.term() != term_) return unexpected(raft_errc::not_leader);
+            if (!raft.leader().empty() && is_time_to_send(raft, now))
+                raft.send_notice(raft.leader(), request_, out);
+            return {};
+        }
+        const bool is_own = response->request == request_.number;
+        if (is_own && response->index != 0) return response->index;
+        has_begun_ = false;
+        asked_since_.reset();
+        return unexpected(is_own ? response->refusal : raft_errc::change_pending);
+    }
+
+    bool is_time_to_send(const auto& raft, steady_time now) {
+        if (now < send_at_) return false;
+        send_at_ = saturating_add(now, raft.options_.heartbeat_interval);
+        return true;
+    }
+
+    raft_notice request_;
+    std::uint64_t term_ = 0;
+    bool has_begun_ = false;
+    std::optional<steady_time> asked_since_;
+    steady_time send_at_ = steady_time::min();
+};
 
 }
 
@@ -51647,13 +51977,14 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 [[nodiscard]] constexpr call_errc call_code_of(raft_errc why) noexcept {
     if (why == raft_errc::busy) return call_errc::overloaded;
-    if (why == raft_errc::storage_failed || why == raft_errc::node_stopped)
+    if (why == raft_errc::storage_failed || why == raft_errc::node_stopped ||
+        why == raft_errc::old_program)
         return call_errc::stopped;
     return call_errc::failed;
 }
 
 template <class Derived, class Value>
-class leader_call
+class log_call
     : public coterie::detail::call_type<Value, raft_errc, coterie::detail::call_effect::writes,
                                         coterie::detail::call_series::polled> {
 public:
@@ -51661,12 +51992,16 @@ public:
     template <class P>
     std::optional<call_result<Value, raft_errc>> poll(P& p, steady_time now,
                                                       typename P::output& out) {
-        const auto poll_log = [&](auto& log) {
-            return static_cast<Derived&>(*this).poll_log(log, now, out);
+        const auto poll_log = [&](auto& log) -> std::optional<call_result<Value, raft_errc>> {
+            if (log.is_removed() && !derived().has_begun()) return refusal(raft_errc::removed, {});
+            auto found = static_cast<Derived&>(*this).poll_log(log, now, out);
+            if (found.has_value() || !log.is_removed()) return found;
+            return log_call::indeterminate(call_errc::failed, raft_errc::removed);
         };
         if constexpr (requires { p.stopped_by(); }) {
             if (const std::optional<raft_errc> why = p.stopped_by())
-                return unexpected(call_error<raft_errc>{call_errc::stopped, has_begun(), why});
+                return unexpected(
+                    call_error<raft_errc>{call_errc::stopped, derived().has_begun(), why});
             return p.with_log(now, out, poll_log);
         } else {
             return poll_log(p);
@@ -51675,45 +52010,74 @@ public:
 
     [[nodiscard]] coterie::detail::abandoned abandon(const auto&...  ) const noexcept {
         using enum coterie::detail::abandoned;
-        return has_begun() ? forgotten : never_sent;
+        return derived().has_begun() ? forgotten : never_sent;
     }
 
 private:
     friend Derived;
-    leader_call() = default;
+    log_call() = default;
 
-    [[nodiscard]] bool has_begun() const noexcept { return term_ != 0; }
+    [[nodiscard]] const Derived& derived() const noexcept {
+        return static_cast<const Derived&>(*this);
+    }
 
     [[nodiscard]] static auto refusal(raft_errc why, const std::string& leader) {
         const bool names_leader = why == raft_errc::not_leader && !leader.empty();
-        return leader_call::not_applied(call_code_of(why), why,
-                                        names_leader ? leader + " leads" : "");
+        return log_call::not_applied(call_code_of(why), why, names_leader ? leader + " leads" : "");
     }
-
-    std::uint64_t term_ = 0;
 };
 
-class change_call : public leader_call<change_call, configuration> {
+template <class Status>
+struct status_call
+    : coterie::detail::call_type<Status, raft_errc, coterie::detail::call_effect::none,
+                                 coterie::detail::call_series::polled> {
+    static std::optional<call_result<Status, raft_errc>> poll(const auto& p,
+                                                              const auto&...  ) {
+        return p.status();
+    }
+};
+
+class leader_name_call : public log_call<leader_name_call, std::string> {
 public:
-    explicit change_call(std::vector<member_change> changes) : changes_(std::move(changes)) {}
+    leader_name_call() = default;
+
+    [[nodiscard]] static bool has_begun() noexcept { return false; }
+    [[nodiscard]] static std::string awaited() { return "no leader is known"; }
+
+    static std::optional<result> poll_log(auto& raft, steady_time now, auto& out) {
+
+        raft.wake(now, out);
+        if (raft.leader().empty()) return {};
+        return raft.leader();
+    }
+};
+
+class change_call : public log_call<change_call, configuration> {
+public:
+    explicit change_call(std::vector<member_change> changes, std::uint32_t raised_version = 0)
+        : proposal_(std::move(changes), raised_version) {}
+
+    [[nodiscard]] bool has_begun() const noexcept { return proposal_.has_begun(); }
 
     template <class Raft>
     std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
-        if (!has_begun()) {
-            const auto index = raft.change_members(changes_, change_path::shortest, now, out);
-            if (!index.has_value()) {
-                const raft_errc why = index.error();
-                if (why == raft_errc::change_pending || why == raft_errc::handing_over) return {};
-                return refusal(why, raft.leader());
-            }
-            index_ = *index;
-            before_ = raft.members();
-            term_ = raft.term();
+
+        if (raft.removal_.has_value()) {
+            if (is_in_effect(raft.removal_->members)) return raft.removal_->members;
+            return {};
+        }
+        if (index_ == 0) {
+            const std::optional<change_proposal::outcome> index = proposal_.poll(raft, now, out);
+            if (!index.has_value()) return {};
+            if (!index->has_value() && has_begun())
+                return indeterminate(call_errc::failed, raft_errc::lost, "the leader has changed");
+            if (!index->has_value()) return refusal(index->error(), raft.leader());
+            index_ = **index;
         }
 
         const bool is_applied = raft.applied() >= index_;
         const std::uint64_t term = raft.term_of(std::min(raft.applied(), index_));
-        if (term > term_ || (is_applied && term != 0 && term != term_))
+        if (term > proposal_.term() || (is_applied && term != 0 && term != proposal_.term()))
             return refusal(raft_errc::not_leader, raft.leader());
         if (is_applied && is_in_effect(raft.members())) return raft.members();
         return {};
@@ -51728,25 +52092,26 @@ private:
 
         if (has_rule(members) && members.is_voter(c.node))
             return !members.counts(c.node) ||
-                   disk_number(members, c.node) != disk_number(before_, c.node);
+                   disk_number(members, c.node) != disk_number(proposal_.before(), c.node);
         return !members.contains(c.node);
     }
 
-    std::vector<member_change> changes_;
-    configuration before_;
+    change_proposal proposal_;
     std::uint64_t index_ = 0;
 };
 
-class transfer_call : public leader_call<transfer_call, void> {
+class transfer_call : public log_call<transfer_call, void> {
 public:
     explicit transfer_call(std::string successor) : successor_(std::move(successor)) {}
+
+    [[nodiscard]] bool has_begun() const noexcept { return has_begun_; }
 
     template <class Raft>
     std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
         if (!has_begun()) {
             if (const auto begun = raft.transfer_to(successor_, now, out); !begun.has_value())
                 return refusal(begun.error(), raft.leader());
-            term_ = raft.term();
+            has_begun_ = true;
         }
         if (raft.leader() == successor_) return result();
         if (raft.leader().empty() || raft.successor() == successor_) return {};
@@ -51757,15 +52122,17 @@ public:
 
 private:
     std::string successor_;
+    bool has_begun_ = false;
 };
 
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL bool change_call::is_in_effect(const configuration& members) const {
     if (members.is_joint()) return false;
-    for (auto c = changes_.begin(); c != changes_.end(); ++c) {
+    const std::vector<member_change>& changes = proposal_.changes();
+    for (auto c = changes.begin(); c != changes.end(); ++c) {
         const auto is_of_same_node = [&](const member_change& x) { return x.node == c->node; };
-        const bool is_overridden = std::any_of(c + 1, changes_.end(), is_of_same_node);
+        const bool is_overridden = std::any_of(c + 1, changes.end(), is_of_same_node);
         if (!is_overridden && !has_role(members, *c)) return false;
     }
     return true;
@@ -51795,6 +52162,11 @@ public:
         if (e.what == e.answered) return typename submit_call::result(std::in_place, e.answer);
         if (const std::optional<raft_errc> why = hosted.protocol().stopped_by())
             return this->indeterminate(call_errc::stopped, *why);
+        if (hosted.protocol().log().is_removed()) {
+            const bool was_sent = e.number <= hosted.protocol().last_sent_;
+            return unexpected(
+                call_error<raft_errc>{call_errc::failed, was_sent, raft_errc::removed});
+        }
         return this->indeterminate(call_errc::failed, raft_errc::lost);
     }
 
@@ -51833,18 +52205,25 @@ public:
         return this->not_applied(call_code_of(why), why);
     }
 
-    std::optional<typename read_call::result> take(const auto& hosted, const auto& e) {
+    std::optional<typename read_call::result> take(auto& hosted, const auto& e) {
         const auto& state = hosted.protocol();
         if (const std::optional<raft_errc> why = state.stopped_by())
             return this->not_applied(call_errc::stopped, *why);
+        if (e.what == e.read_failed && state.log().is_removed())
+            return this->not_applied(call_errc::failed, raft_errc::removed);
         if (e.what == e.read_failed)
             return this->not_applied(call_errc::failed, raft_errc::no_leader);
+        std::optional<typename read_call::result> found;
         if constexpr (std::is_void_v<query_value<Machine, Query>>) {
             query_(state.machine());
-            return typename read_call::result();
+            found.emplace();
         } else {
-            return typename read_call::result(std::in_place, query_(state.machine()));
+            found.emplace(std::in_place, query_(state.machine()));
         }
+        if (state.store_failures() == 0) return found;
+
+        hosted.call([](auto& failed, steady_time now, auto& out) { failed.tick(now, out); });
+        return this->not_applied(call_errc::stopped, raft_errc::storage_failed);
     }
 
 private:
@@ -51866,6 +52245,8 @@ struct task_call : coterie::detail::call_type<Value, Cause, coterie::detail::cal
 
 template <class Machine>
 class backup_call;
+template <class Machine>
+struct cancel_backup_call;
 template <class Machine>
 class verify_call;
 
@@ -51901,6 +52282,7 @@ public:
     std::uint64_t number = 0;
     steady_time wake_at = steady_time::max();
     bool wants_changes = false;
+    bool is_cancelled = false;
     bool is_state_replaced = false;
 };
 
@@ -51926,7 +52308,7 @@ struct replica_tasks {
     }
     [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
         for (replica_task<R>* task : all)
-            if (task->number == number) return task;
+            if (task->number == number && !task->is_cancelled) return task;
         return nullptr;
     }
 
@@ -52827,6 +53209,7 @@ enum class raft_kind : std::uint8_t {
     read,
     read_answer,
     proposal,
+    notice,
 };
 
 [[nodiscard]] constexpr bool is_for_followers(raft_kind kind) noexcept {
@@ -52858,6 +53241,7 @@ enum class raft_kind : std::uint8_t {
         case raft_kind::read: return "read";
         case raft_kind::read_answer: return "read answer";
         case raft_kind::proposal: return "proposal";
+        case raft_kind::notice: return "notice";
     }
     return "unknown message";
 }
@@ -52979,12 +53363,35 @@ void decode_ballot(reader& r, Stored& x) {
     x.promise = read_promise(r);
 }
 
+template <class Command>
+[[nodiscard]] std::uint32_t machine_version_in(const entry_run<Command>& entries) noexcept {
+    std::uint32_t version = 0;
+    for (const entry_mark& mark : entries.marks())
+        version = std::max(version, mark.members.version);
+    return version;
+}
+
+template <class Command>
+[[nodiscard]] bool needs_version_3(const raft_message<Command>& m) noexcept {
+    return m.kind == raft_kind::notice || machine_version_in(m.entries) != 0;
+}
+template <class Command>
+[[nodiscard]] bool needs_version_3(const raft_record<Command>& r) noexcept {
+    return machine_version_in(r.entries) != 0;
+}
+[[nodiscard]] inline bool needs_version_3(const raft_snapshot& s) noexcept {
+    return s.members.version != 0;
+}
+
 template <class T>
 struct raft_versions {
     static constexpr std::uint8_t oldest = 1;
-    static constexpr std::uint8_t newest = 2;
+    static constexpr std::uint8_t newest = 3;
 
-    static std::uint8_t version_of(const T& x) noexcept { return x.cluster_id == 0 ? 1 : 2; }
+    static std::uint8_t version_of(const T& x) noexcept {
+        if (needs_version_3(x)) return 3;
+        return x.cluster_id == 0 ? 1 : 2;
+    }
     static void encode(writer& w, const T& x, std::uint8_t  ) { codec<T>::encode(w, x); }
     static expected<T, decode_error> decode(reader& r, std::uint8_t  ) {
         return codec<T>::decode(r);
@@ -53004,7 +53411,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     static void encode(writer& w, const message& m) {
         encode_head(w, m);
         if (has_entries(m)) entries_codec::encode_body(w, m.entries);
-        if (m.kind == kind::snapshot) w.bytes(m.part);
+        if (has_part(m)) w.bytes(m.part);
     }
     static expected<message, decode_error> decode(reader& r) {
         message m;
@@ -53016,7 +53423,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         consensus::detail::read_cursor in(r);
         const unsigned first = in.fixed<std::uint8_t>();
         const unsigned head = first & ~consensus::detail::version_2_kind;
-        if (head >> 1 > static_cast<unsigned>(kind::proposal))
+        if (head >> 1 > static_cast<unsigned>(kind::notice))
             return in.fail(decode_errc::invalid_value);
         m.clear();
         m.kind = static_cast<kind>(head >> 1);
@@ -53031,7 +53438,7 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
             return entries_codec::decode_commands(r, m.entries,
                                                   entries_codec::decode_head(in, m.entries));
         in.finish();
-        if (m.kind == kind::snapshot) decode_part(r, m);
+        if (has_part(m)) decode_part(r, m);
     }
 
 private:
@@ -53059,6 +53466,9 @@ private:
     static bool has_promise(const message& m) noexcept {
         return m.kind == kind::heartbeat_answer && m.cluster_id != 0;
     }
+    static bool has_part(const message& m) noexcept {
+        return m.kind == kind::snapshot || m.kind == kind::notice;
+    }
     static bool has_entries(const message& m) noexcept {
         return m.kind == kind::append || m.kind == kind::proposal;
     }
@@ -53073,7 +53483,8 @@ private:
                 break;
             case kind::pre_vote_answer:
             case kind::vote_answer: use(m.number); break;
-            case kind::proposal: break;
+            case kind::proposal:
+            case kind::notice: break;
             case kind::append:
                 use(m.index);
                 use(m.log_term);
@@ -53136,6 +53547,15 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
         codec<coterie::consensus::entry_run<Command>>::decode_into(r, x.entries);
         return r.result(std::move(x));
     }
+
+    static std::uint32_t decode_machine_version(reader& r) {
+        record x;
+        consensus::detail::decode_ballot(r, x);
+        x.commit = r.varint();
+        consensus::detail::read_cursor in(r);
+        (void)codec<coterie::consensus::entry_run<Command>>::decode_head(in, x.entries);
+        return consensus::detail::machine_version_in(x.entries);
+    }
 };
 
 template <>
@@ -53190,6 +53610,8 @@ struct raft_state {
     static constexpr std::size_t max_members_bytes = std::size_t{64} << 10;
     static constexpr std::size_t most_writes = 1'024;
 
+    static constexpr std::size_t most_outcomes = 256;
+
     using write = record_position;
 
     struct round {
@@ -53236,6 +53658,7 @@ struct raft_state {
     };
 
     struct stop_state {
+        steady_time began = steady_time::min();
         std::uint64_t last_entry = 0;
         steady_time patient_until = steady_time::min();
         bool declines_to_lead = false;
@@ -53265,6 +53688,9 @@ struct raft_state {
     [[nodiscard]] bool is_recent(steady_time then, steady_time now) const noexcept {
         return now < saturating_add(then, 3 * options_.heartbeat_interval);
     }
+    [[nodiscard]] bool is_stopping() const noexcept {
+        return stopping_.began != steady_time::min();
+    }
 
     [[nodiscard]] bool expects_progress(steady_time now) const noexcept {
         return now < stopping_.patient_until &&
@@ -53280,12 +53706,35 @@ struct raft_state {
         }
         return nobody;
     }
+    [[nodiscard]] raft_errc why_not_leader() const noexcept {
+        return removal_.has_value() ? raft_errc::removed : raft_errc::not_leader;
+    }
     void set_members(const configuration& members);
     void use_members(const configuration& members, std::uint64_t last, steady_time now);
     [[nodiscard]] result<void> check_change() const;
     [[nodiscard]] bool is_down(const std::string& name, steady_time now) const noexcept;
     [[nodiscard]] result<void> check_responding(const configuration& next, steady_time now) const;
     [[nodiscard]] configuration members_with_disks() const;
+
+    [[nodiscard]] const member_report* report_of(std::string_view name) const noexcept {
+        const std::size_t at = find(name);
+        return at == nobody ? nullptr : &peers_[at].report;
+    }
+
+    bool check_version(std::uint32_t version) noexcept {
+        needed_version_ = std::max(needed_version_, version);
+        return version <= machine_version_;
+    }
+    [[nodiscard]] const change_outcome* find_outcome(std::uint64_t term,
+                                                     std::uint64_t ticket) const noexcept {
+        for (const auto& [its_term, outcome] : outcomes_)
+            if (its_term == term && outcome.ticket == ticket) return &outcome;
+        return nullptr;
+    }
+    void keep_outcome(const change_outcome& outcome) {
+        if (outcomes_.size() == most_outcomes) outcomes_.erase(outcomes_.begin());
+        outcomes_.emplace_back(term_, outcome);
+    }
 
     void add_read(std::uint64_t number, const std::string& from, steady_time now);
     void erase_reads(callback<bool(const waiting_read&)> is_over);
@@ -53393,6 +53842,19 @@ struct raft_state {
 
     ready_probe probe_;
     stop_state stopping_;
+
+    std::uint32_t machine_version_ = 0;
+    std::uint32_t needed_version_ = 0;
+    std::optional<raft_notice> removal_;
+    std::uint64_t timeouts_outside_ =
+        0;
+    std::uint64_t next_ticket_ = 0;
+    std::uint64_t change_requests_ = 0;
+    std::vector<std::pair<std::uint64_t, change_outcome>> outcomes_;
+
+    steady_time offer_at_ = steady_time::min();
+    std::uint64_t watched_term_ = 0;
+    steady_time term_lasts_at_;
 };
 
 }
@@ -53403,6 +53865,17 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 template <class Front>
 class raft_calls : public coterie::detail::call_front<Front> {
 public:
+
+    template <class Token>
+    auto status(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::status_call<raft_status>(), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto leader(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::leader_name_call(), timeout, std::forward<Token>(token));
+    }
 
     template <class Token>
     auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
@@ -53561,6 +54034,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 namespace detail {
 class disk_state;
 class snapshot_check;
+class version_survey;
+struct version_gate;
 }
 
 template <class C>
@@ -53613,6 +54088,8 @@ public:
     [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
 
     [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
+
+    [[nodiscard]] bool is_removed() const noexcept { return removal_.has_value(); }
 
     [[nodiscard]] raft_status status() const {
         raft_status s = raft_state::status(log_.first(), last_index());
@@ -53702,7 +54179,9 @@ public:
 
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
 
-    [[nodiscard]] bool is_still_member() const { return latest_members().counts(identity_.name); }
+    [[nodiscard]] bool is_still_member() const {
+        return !is_removed() && latest_members().counts(identity_.name);
+    }
 
     std::string why_not_ready(steady_time since, steady_time now, output& out);
 
@@ -53714,6 +54193,13 @@ public:
 private:
     friend detail::disk_state;
     friend detail::snapshot_check;
+    friend detail::change_call;
+    friend detail::change_proposal;
+    friend detail::leader_name_call;
+    friend detail::version_gate;
+    friend detail::version_survey;
+    using notice = detail::raft_notice;
+    using notice_kind = detail::notice_kind;
     using transfer_failure = detail::transfer_failure;
 
     static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
@@ -53885,6 +54371,11 @@ private:
     void end_read(std::uint64_t number, raft_event::kind how, output& out);
     void release_reads(output& out);
     void fail_reads(output& out);
+
+    void fail_all_reads(output& out) {
+        for (waiting_read& r : reads_) r.is_confirmed = false;
+        fail_reads(out);
+    }
     void expire_reads(steady_time now, output& out);
     result<void> take_read(const std::string& from, const message& m, steady_time now, output& out);
     void ask_leader(steady_time now, output& out);
@@ -53906,6 +54397,7 @@ private:
     [[nodiscard]] const configuration& counted_members() const noexcept;
     void use_members(steady_time now) {
         raft_state::use_members(counted_members(), last_index(), now);
+        if (removal_.has_value() && is_member_after(*removal_)) removal_.reset();
     }
     void lead_members(steady_time now, output& out);
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
@@ -53917,6 +54409,24 @@ private:
     [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
     [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
+
+    [[nodiscard]] notice make_notice(notice_kind kind, std::uint64_t number = 0) const;
+    void send_notice(const std::string& to, const notice& n, output& out);
+    result<void> take_notice(const std::string& from, const message& m, steady_time now,
+                             output& out);
+    void inquire(const std::string& node, steady_time now, output& out);
+    void take_report(std::size_t peer, std::uint64_t term, const notice& n, steady_time now);
+    void tell_version(std::size_t peer, steady_time now, output& out);
+    void tell_if_removed(const std::string& node, steady_time now, output& out);
+    void take_removal(const notice& n, steady_time now, output& out);
+    [[nodiscard]] bool is_member_after(const notice& removal) const noexcept;
+    result<std::uint64_t> begin_change(const notice& request, steady_time now, output& out);
+    void take_change_request(const std::string& from, const notice& request, steady_time now,
+                             output& out);
+
+    void offer_to_lead(steady_time now, output& out);
+    void watch_leader(steady_time now);
+    void take_offer(std::size_t peer, const notice& n, steady_time now, output& out);
 
     [[nodiscard]] raft_snapshot snapshot_of_applied(std::vector<std::byte> state) const {
         return raft_state::snapshot_of_applied(std::move(state), term_of(applied_));
@@ -54052,6 +54562,139 @@ template <class Command>
     }
     return end_by_sum(entries, begin, bytes);
 }
+
+}
+
+// <coterie/consensus/detail/machine_versions.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
+
+template <class Machine>
+concept has_versions = requires(Machine& m, const typename Machine::command& c) {
+    Machine::machine_version;
+    m.required_version(c);
+};
+
+template <class Machine>
+[[nodiscard]] std::uint32_t machine_version_of() {
+    if constexpr (has_versions<Machine>) return Machine::machine_version;
+    return 0;
+}
+
+struct version_gate {
+    static void support(auto& raft, std::uint32_t version) { raft.machine_version_ = version; }
+    static bool check(auto& raft, std::uint32_t version) { return raft.check_version(version); }
+    static void fail_reads(auto& raft, auto& out) { raft.fail_all_reads(out); }
+    static bool is_too_old(const auto& raft) {
+        return raft.needed_version_ > raft.machine_version_;
+    }
+
+    static std::string problem(auto& raft) {
+        raft.check_version(raft.latest_members().version);
+        if (!is_too_old(raft)) return {};
+        return std::string(describe(raft_errc::old_program)) + ": expected machine_version " +
+               std::to_string(raft.needed_version_) + " or later, found " +
+               std::to_string(raft.machine_version_);
+    }
+};
+
+class version_survey {
+public:
+
+    template <class Raft>
+    std::vector<member_version> poll(Raft& raft, steady_time now, typename Raft::output& out) {
+        if (!began_.has_value()) began_ = now;
+        const auto is_old = [&](steady_time t) {
+            return now >= saturating_add(t, raft.options_.election_timeout);
+        };
+        has_waited_ = is_old(*began_);
+        const bool asks = now >= ask_at_;
+        if (asks) ask_at_ = saturating_add(now, raft.options_.heartbeat_interval);
+
+        std::vector<member_version> all;
+        for (const std::string& name : raft.members().members()) {
+            if (name == raft.identity_.name) {
+                all.push_back({name, true, raft.machine_version_, raft.members().version});
+                continue;
+            }
+            if (asks) raft.inquire(name, now, out);
+            const member_report* const r = raft.report_of(name);
+            if (r != nullptr && r->asked_at >= *began_ && !is_old(r->asked_at))
+                all.push_back({name, true, r->machine_version, r->cluster_version});
+            else
+                all.push_back({name});
+        }
+        return all;
+    }
+
+    [[nodiscard]] bool has_waited() const noexcept { return has_waited_; }
+
+private:
+    std::optional<steady_time> began_;
+    steady_time ask_at_ = steady_time::min();
+    bool has_waited_ = false;
+};
+
+class versions_call : public log_call<versions_call, std::vector<member_version>> {
+public:
+    [[nodiscard]] static bool has_begun() noexcept { return false; }
+
+    template <class Raft>
+    std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
+        std::vector<member_version> all = survey_.poll(raft, now, out);
+
+        if (all.empty()) return refusal(raft_errc::unknown_member, {});
+        for (const member_version& member : all)
+            if (!member.has_responded && !survey_.has_waited()) return {};
+        return all;
+    }
+
+private:
+    version_survey survey_;
+};
+
+class raise_call : public log_call<raise_call, void> {
+public:
+    explicit raise_call(std::uint32_t version) : version_(version), change_({}, version) {}
+
+    [[nodiscard]] bool has_begun() const noexcept { return change_.has_begun(); }
+    [[nodiscard]] std::string awaited() const { return awaited_; }
+
+    template <class Raft>
+    std::optional<result> poll_log(Raft& raft, steady_time now, typename Raft::output& out) {
+        awaited_.clear();
+        if (raft.members().version >= version_) {
+            if (!has_begun()) return result();
+
+            for (const member_version& member : confirmation_.poll(raft, now, out))
+                if (member.cluster_version < version_ && !confirmation_.has_waited()) return {};
+            return result();
+        }
+        if (raft.is_removed()) return {};
+        if (!has_begun()) {
+            for (const member_version& member : survey_.poll(raft, now, out)) {
+                if (!member.has_responded)
+                    awaited_ = member.node + " is down, or runs coterie 0.3.0 or earlier";
+                else if (member.machine_version < version_)
+                    return not_applied(
+                        call_errc::failed, raft_errc::old_member,
+                        member.node + " has version " + std::to_string(member.machine_version));
+            }
+            if (!awaited_.empty()) return {};
+        }
+        const auto changed = change_.poll_log(raft, now, out);
+        if (changed.has_value() && !changed->has_value()) return unexpected(changed->error());
+
+        if (changed.has_value()) return refusal(raft_errc::not_leader, raft.leader());
+        return {};
+    }
+
+private:
+    std::uint32_t version_;
+    version_survey survey_;
+    change_call change_;
+    version_survey confirmation_;
+    std::string awaited_;
+};
 
 }
 
@@ -54230,6 +54873,8 @@ public:
         if (!start_thread(j)) run(&j);
     }
 
+    void hurry(steady_time now) noexcept { job_->due_at = now; }
+
     void postpone_if_running(steady_time now) noexcept {
         if (is_in_flight() && !job_->is_done)
             job_->due_at = saturating_add(now, std::chrono::milliseconds(10));
@@ -54315,9 +54960,26 @@ private:
 // <coterie/consensus/replicated_calls.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
+struct replicated_status;
+
 template <class Front, class Machine>
 class replicated_calls : public raft_calls<Front> {
 public:
+
+    template <class Token, class Status = replicated_status>
+    auto status(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::status_call<Status>(), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto member_versions(saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::versions_call(), timeout, std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto raise_version(std::uint32_t version, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::raise_call(version), timeout, std::forward<Token>(token));
+    }
 
     template <class Token>
     auto submit(typename Machine::command command, saturated_nanoseconds timeout,
@@ -54341,6 +55003,12 @@ public:
     template <class Token>
     auto continue_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
         return this->make_call(detail::backup_call<Machine>(number), timeout,
+                               std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto cancel_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
+        return this->make_call(detail::cancel_backup_call<Machine>{{}, number}, timeout,
                                std::forward<Token>(token));
     }
 
@@ -54397,10 +55065,13 @@ public:
                 raft_errc::lost);
     }
 
-    void read(callback<void(read_result)> done) {
-        const auto address_of = [](const Machine& state) { return &state; };
-        request(detail::read_call<Machine, decltype(address_of)>(address_of, false),
-                std::move(done), raft_errc::node_stopped, raft_errc::node_stopped);
+    void read(callback<void(read_result)> done) { read_pointer(std::move(done)); }
+
+    COTERIE_DETAIL_DEPRECATED("A damaged row looks missing here. Use read(query, timeout, done).")
+    void read(callback<void(read_result)> done)
+        requires requires(Machine& m) { m.store()->failed_accesses(); }
+    {
+        read_pointer(std::move(done));
     }
 
     void backup(callback<void(backup_result)> done);
@@ -54412,6 +55083,12 @@ public:
 private:
     friend Hosted;
     replicated_requests() = default;
+
+    void read_pointer(callback<void(read_result)> done) {
+        const auto address_of = [](const Machine& state) { return &state; };
+        request(detail::read_call<Machine, decltype(address_of)>(address_of, false),
+                std::move(done), raft_errc::node_stopped, raft_errc::node_stopped);
+    }
 
     template <class Call, class Result, class Cause>
     void request(Call call, callback<void(Result)> done, Cause if_not_applied, Cause if_unknown) {
@@ -54713,6 +55390,8 @@ enum class replicated_event_kind : std::uint8_t {
     storage_stalled,
     backup_ready,
     verified,
+    removed,
+    old_program,
 };
 
 template <class Answer>
@@ -54744,6 +55423,7 @@ private:
             case raft_event::kind::other_cluster: return kind::other_cluster;
             case raft_event::kind::log_reverted: return kind::log_reverted;
             case raft_event::kind::snapshot_failed: return kind::snapshot_failed;
+            case raft_event::kind::removed: return kind::removed;
             default: return kind::leader_changed;
         }
     }
@@ -54797,6 +55477,19 @@ public:
 
     [[nodiscard]] const Machine& machine() const noexcept { return machine_; }
 
+    template <std::invocable<const Machine&> F>
+    [[nodiscard]] result<detail::query_value<Machine, F>> query(F f) const {
+        result<detail::query_value<Machine, F>> found(std::in_place, f(machine_));
+        if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
+        return found;
+    }
+
+    [[nodiscard]] std::uint64_t store_failures() const {
+        if constexpr (is_stored)
+            if (auto* rows = const_cast<Machine&>(machine_).store()) return rows->failed_accesses();
+        return 0;
+    }
+
     [[nodiscard]] const raft_type& log() const noexcept { return raft_; }
     [[nodiscard]] replicated_status status() const;
 
@@ -54808,6 +55501,7 @@ public:
     }
 
     [[nodiscard]] std::string storage_problem() {
+        if (std::string why = detail::version_gate::problem(raft_); !why.empty()) return why;
         if constexpr (is_stored)
             if (is_on_disk()) return disk_.problem(*this);
         return {};
@@ -54824,11 +55518,13 @@ public:
 
     [[nodiscard]] result<void> read_by_lease(steady_time now) const {
         if (stopped_by_) return unexpected(*stopped_by_);
+        if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
         return raft_.read_by_lease(now);
     }
 
     [[nodiscard]] result<void> read_stale(std::chrono::nanoseconds max_age, steady_time now) const {
         if (stopped_by_) return unexpected(*stopped_by_);
+        if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
         return raft_.read_stale(max_age, now);
     }
 
@@ -54838,6 +55534,8 @@ public:
 
     expected<std::uint64_t, backup_errc> continue_backup(std::uint64_t number, steady_time now,
                                                          output& out);
+
+    void cancel_backup(std::uint64_t number, steady_time now, output& out);
 
     expected<std::uint64_t, verify_errc> verify_replicas(steady_time now, output& out);
 
@@ -54875,6 +55573,8 @@ public:
     [[nodiscard]] std::optional<steady_time> next_deadline() const noexcept;
     void restore(persist_token token, const snapshot& s);
     void replay(persist_token token, const record& r) { raft_.replay(token, r); }
+
+    [[nodiscard]] std::string explain_undecodable(reader& r);
     void persisted(persist_token token, steady_time now, output& out);
     void stream_changed(const std::string& peer, stream_state state, steady_time now, output& out);
     void met(const std::string& peer, steady_time now, output& out) {
@@ -54918,8 +55618,10 @@ private:
                                              [this] { stopped_by_ = raft_errc::node_stopped; });
     }
     void settle(steady_time now, output& out) {
+        if (!stopped_by_ && detail::version_gate::is_too_old(raft_)) stop_as_too_old(now, out);
         if (!stopped_by_) stop_on_exception([&] { settle_running(now, out); });
     }
+    void stop_as_too_old(steady_time now, output& out);
     void settle_running(steady_time now, output& out);
     [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
@@ -54932,6 +55634,9 @@ private:
     void forget(request& r);
     [[nodiscard]] request* find(std::uint64_t number) noexcept;
     void finish(std::uint64_t number, const answer* a, output& out);
+    void lose_requests(output& out) {
+        while (begin_ < requests_.size()) finish(first_, nullptr, out);
+    }
     void finish_known(output& out);
     void open_session(steady_time now, output& out);
     void wait_for_answers(steady_time now) noexcept;
@@ -54955,7 +55660,10 @@ private:
     decode_state(std::span<const std::byte> state);
     [[nodiscard]] expected<void, decode_error> load_state(std::span<const std::byte> state);
     [[nodiscard]] static bool decodes(std::span<const std::byte> state) {
-        return decode_state<Machine>(state).has_value();
+        if constexpr (requires { typename Machine::verified_as; })
+            return decode_state<typename Machine::verified_as>(state).has_value();
+        else
+            return decode_state<Machine>(state).has_value();
     }
     bool is_readable(std::span<const std::byte> own_state);
     [[nodiscard]] bool is_verified_in_background(std::size_t state_bytes) const noexcept {
@@ -54983,6 +55691,7 @@ private:
 
     std::size_t applied_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;
+    persist_token counted_ = 0;
     bool has_used_options_ = false;
     std::optional<raft_errc> stopped_by_;
     std::uint64_t unreadable_snapshots_ = 0;
@@ -55049,8 +55758,9 @@ bool basic_raft<C, E, M>::may_draw_cluster_id(std::uint64_t shared_index) const 
 template <replicable C, class E, class M>
 bool basic_raft<C, E, M>::is_own_cluster(const std::string& from, const message& m) const noexcept {
     if (m.cluster != identity_.cluster) return false;
+    if (m.cluster_id == cluster_id_) return true;
 
-    if (m.cluster_id == cluster_id_ || last_index() == 0) return true;
+    if (last_index() == 0) return cluster_id_ == 0 || !arriving_.is_ready;
 
     if (cluster_id_ == 0)
         return (m.disk != 0 && detail::disk_number(latest_members(), from) == m.disk) ||
@@ -55120,7 +55830,7 @@ bool basic_raft<C, E, M>::may_campaign() const noexcept {
     const bool is_voter =
         members_.counts(identity_.name) || counted_members().counts(identity_.name);
     return is_voter && !has_lost_disk() && last_index() >= lost_until_ && !arriving_.is_ready &&
-           term_ < max_index && !stopping_.declines_to_lead;
+           term_ < max_index && !stopping_.declines_to_lead && !is_removed();
 }
 
 template <replicable C, class E, class M>
@@ -55282,7 +55992,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::transfer_to(const std::string& node, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(why_not_leader());
     const std::size_t peer = find(node);
     if (peer == nobody || peers_[peer].is_learner) return unexpected(raft_errc::unknown_member);
     if (peer == self_) return {};
@@ -55314,7 +56024,8 @@ COTERIE_DETAIL_DECL void detail::raft_state::begin_progress(std::size_t peer, st
          .next = next,
          .window = std::move(p.window),
          .heard_at = now,
-         .reads_version_2 = p.reads_version_2};
+         .reads_version_2 = p.reads_version_2,
+         .short_terms = p.short_terms};
     p.window.clear();
     acknowledged_[peer] = 0;
 }
@@ -55355,7 +56066,9 @@ void basic_raft<C, E, M>::end_hibernation(steady_time now, output& out) {
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::wake_voters(output& out) {
 
-    if (self_ == nobody && cluster_id_ != 0) return;
+    if (is_removed()) return;
+
+    if (self_ == nobody && cluster_id_ != 0 && !std::has_single_bit(++timeouts_outside_)) return;
     for (std::size_t i = 0; i < peers_.size(); ++i)
         if (i != self_ && !peers_[i].is_learner)
             (void)send(peers_[i].name, raft_kind::pre_vote, out);
@@ -55513,7 +56226,10 @@ COTERIE_DETAIL_DECL raft_status detail::raft_state::status(std::uint64_t first,
         .cluster_id = cluster_id_,
         .is_hibernating = is_hibernating_,
         .snapshot_received = arriving_.size != 0 ? arriving_.bytes.size() : rows_received_,
-        .snapshot_size = arriving_.size};
+        .snapshot_size = arriving_.size,
+        .is_removed = removal_.has_value(),
+        .machine_version = machine_version_,
+        .cluster_version = members_.version};
     members_.append_to(s.members);
     if (role_ != raft_role::leader) return s;
 
@@ -55585,13 +56301,15 @@ const configuration& basic_raft<C, E, M>::counted_members() const noexcept {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::lead_members(steady_time now, output& out) {
+    for (const peer_progress& p : peers_) tell_if_removed(p.name, now, out);
     use_members(now);
 
     for (peer_progress& p : peers_) p.match_round = round_;
     if (!members_.is_voter(identity_.name) && options_.steps_down_when_removed) {
 
         for (std::size_t i = 0; i < peers_.size(); ++i) (void)send_append(i, true, now, out);
-        return follow(term_, {}, now, out);
+        follow(term_, {}, now, out);
+        return take_removal(make_notice(notice_kind::removal), now, out);
     }
     if (!successor_.empty() && !members_.is_voter(successor_)) successor_.clear();
     for (waiting_read& r : reads_)
@@ -55704,7 +56422,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_time now,
                                         output& out) -> result<void> {
     std::sort(voters.begin(), voters.end());
-    configuration forced{.voters = std::move(voters)};
+    configuration forced{.voters = std::move(voters), .version = latest_members().version};
     if (!forced.is_voter(identity_.name) || !forced.validate().has_value() || term_ >= max_index)
         return unexpected(raft_errc::unknown_member);
     if (disk_ != 0) forced.disks.push_back({identity_.name, disk_});
@@ -55713,6 +56431,7 @@ auto basic_raft<C, E, M>::force_members(std::vector<std::string> voters, steady_
     vote_ = identity_.name;
     promised_until_ = steady_time::min();
     lost_until_ = 0;
+    removal_.reset();
     if (disk_ != 0 && forced.voters.size() == 1) draw_cluster_id(now, out);
     const std::uint64_t index = log_.next();
     log_.push_members(term_, std::move(forced));
@@ -55731,6 +56450,7 @@ COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& me
     update_members(peers_, members, std::max<std::uint64_t>(last, 1), now);
     self_ = find(identity_.name);
     has_changed_members_ = true;
+    timeouts_outside_ = 0;
     std::vector<std::string> names;
     acknowledged_.clear();
     for (const peer_progress& p : peers_) {
@@ -55750,7 +56470,7 @@ COTERIE_DETAIL_DECL void detail::raft_state::use_members(const configuration& me
 }
 
 COTERIE_DETAIL_DECL auto detail::raft_state::check_change() const -> result<void> {
-    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(why_not_leader());
     if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     const bool is_pending = applied_ < pending_change_;
     if (is_pending && options_.checks_changes) return unexpected(raft_errc::change_pending);
@@ -55944,15 +56664,19 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m, steady_time now,
                                       output& out) -> result<void> {
+    if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
+    if (*peer == nobody && m.cluster_id == cluster_id_ && !is_from_leader(m))
+        tell_if_removed(from, now, out);
     const bool is_current = m.term >= term_;
     if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
             return refuse(good.error());
         if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
-    if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
+
+    if (is_current || is_introduction(m) || last_index() == 0) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
     if (is_vote_request(m) && (*peer != nobody || is_hibernating_)) {
 
@@ -56030,6 +56754,7 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
                 ++refused_proposals_;
             return {};
         }
+        case raft_kind::notice: break;
     }
     return refuse(raft_errc::contradiction);
 }
@@ -56054,6 +56779,155 @@ auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& 
         case raft_kind::pre_vote:
         case raft_kind::vote: (void)answer_vote(from, m, ballot_written(), out); return {};
         default: return refuse(raft_errc::outdated);
+    }
+}
+
+}
+
+// <coterie/consensus/impl/raft/notices.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::make_notice(notice_kind kind, std::uint64_t number) const -> notice {
+    notice n;
+    n.kind = kind;
+    n.number = number;
+    n.start = start_number_;
+    n.applied = applied_;
+    n.applied_term = term_of(applied_);
+    n.members = members_;
+    n.machine_version = machine_version_;
+    n.priority = options_.priority;
+    n.ticket = next_ticket_;
+    return n;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::send_notice(const std::string& to, const notice& n, output& out) {
+    if (cluster_id_ != 0) send(to, raft_kind::notice, out).part = encode(n);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m, steady_time now,
+                                      output& out) -> result<void> {
+    if (cluster_id_ == 0) return {};
+    if (m.cluster != identity_.cluster || m.cluster_id != cluster_id_)
+        return refuse(raft_errc::other_cluster);
+    const auto n = decode<notice>(m.part);
+    if (!n.has_value() || from == identity_.name) return refuse(raft_errc::contradiction);
+
+    if (n->kind == notice_kind::removal) {
+        take_removal(*n, now, out);
+        return {};
+    }
+    if (!check_version(n->members.version)) return refuse(raft_errc::old_program);
+
+    if (n->kind == notice_kind::inquiry && !is_stopping())
+        send_notice(from, make_notice(notice_kind::report, n->number), out);
+
+    const std::size_t peer = find(from);
+    if (peer == nobody) return {};
+    if (n->kind == notice_kind::report) take_report(peer, m.term, *n, now);
+
+    if (m.term != term_) return {};
+    if (role_ == raft_role::leader) {
+        if (n->kind == notice_kind::offer) take_offer(peer, *n, now, out);
+        if (n->kind == notice_kind::change_request) take_change_request(from, *n, now, out);
+    } else if (n->kind == notice_kind::change_response && from == leader_) {
+        keep_outcome(n->outcome);
+    }
+    return {};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::inquire(const std::string& node, steady_time now, output& out) {
+    send_notice(node, make_notice(notice_kind::inquiry, clock_value(now)), out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::take_report(std::size_t peer, std::uint64_t term, const notice& n,
+                                      steady_time now) {
+
+    const std::uint64_t age = clock_value(now) - n.number;
+    if (age > static_cast<std::uint64_t>((now - started_at_).count())) return;
+    const steady_time asked_at = now - nanoseconds(static_cast<nanoseconds::rep>(age));
+    if (asked_at < peers_[peer].report.asked_at) return;
+    peers_[peer].report = {.asked_at = asked_at,
+                           .term = term,
+                           .ticket = n.ticket,
+                           .machine_version = n.machine_version,
+                           .cluster_version = n.members.version};
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::tell_version(std::size_t peer, steady_time now, output& out) {
+    const peer_progress& p = peers_[peer];
+    if (members_.version == 0 || is_recent(p.moved_at, now) || is_recent(p.report.asked_at, now))
+        return;
+    inquire(p.name, now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::tell_if_removed(const std::string& node, steady_time now, output& out) {
+    if (node == leader_ || members_.contains(node) || latest_members().contains(node)) return;
+    if (role_ == raft_role::leader || read_stale(options_.election_timeout, now).has_value())
+        send_notice(node, make_notice(notice_kind::removal), out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::take_removal(const notice& n, steady_time now, output& out) {
+
+    if (last_index() == 0) return;
+    if (is_removed() || n.members.contains(identity_.name) || is_member_after(n)) return;
+    removal_ = n;
+    follow(term_, {}, now, out);
+    fail_reads(out);
+
+    if (n.applied_term != 0 && term_of(n.applied) == n.applied_term) set_commit(n.applied, out);
+    tell({.what = raft_event::kind::removed, .index = n.applied}, out);
+}
+
+template <replicable C, class E, class M>
+bool basic_raft<C, E, M>::is_member_after(const notice& removal) const noexcept {
+    std::uint64_t index = applied_;
+    for (const entry_mark& mark : log_.marks())
+        if (mark.kind == entry_kind::members) index = std::max(index, mark.index);
+    return latest_members().contains(identity_.name) &&
+           std::pair(term_of(index), index) > std::pair(removal.applied_term, removal.applied);
+}
+
+template <replicable C, class E, class M>
+auto basic_raft<C, E, M>::begin_change(const notice& request, steady_time now, output& out)
+    -> result<std::uint64_t> {
+    wake(now, out);
+    if (const auto free = check_change(); !free.has_value()) return unexpected(free.error());
+
+    if (request.members != members_) return unexpected(raft_errc::change_pending);
+    if (request.raised_version == 0)
+        return change_members(request.changes, change_path::shortest, now, out);
+
+    if (request.raised_version > machine_version_) return unexpected(raft_errc::old_member);
+    configuration raised = latest_members();
+    raised.version = std::max(raised.version, request.raised_version);
+    return append_members(std::move(raised), now, out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::take_change_request(const std::string& from, const notice& request,
+                                              steady_time now, output& out) {
+    if (request.ticket == next_ticket_) {
+        ++next_ticket_;
+        detail::change_outcome outcome{.ticket = request.ticket, .request = request.number};
+        if (const auto index = begin_change(request, now, out); index.has_value())
+            outcome.index = *index;
+        else
+            outcome.refusal = index.error();
+        keep_outcome(outcome);
+    }
+    if (const detail::change_outcome* const outcome = find_outcome(term_, request.ticket)) {
+        notice response = make_notice(notice_kind::change_response);
+        response.outcome = *outcome;
+        send_notice(from, response, out);
     }
 }
 
@@ -56184,6 +57058,78 @@ COTERIE_DETAIL_DECL void detail::raft_state::restore(persist_token token, const 
 
 }
 
+// <coterie/consensus/impl/raft/priorities.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::offer_to_lead(steady_time now, output& out) {
+    if (options_.priority == 0 || now < offer_at_ || is_stopping() || !may_campaign()) return;
+    offer_at_ = saturating_add(now, options_.heartbeat_interval / 2);
+    send_notice(leader_, make_notice(notice_kind::offer), out);
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::watch_leader(steady_time now) {
+    constexpr int lasting_timeouts = 60;
+    const std::size_t peer = find(leader_);
+    if (peer == nobody) return;
+    if (watched_term_ != term_) {
+        watched_term_ = term_;
+        term_lasts_at_ = saturating_add(now, lasting_timeouts * options_.election_timeout);
+        ++peers_[peer].short_terms;
+    }
+    if (now >= term_lasts_at_) peers_[peer].short_terms = 0;
+}
+
+template <replicable C, class E, class M>
+void basic_raft<C, E, M>::take_offer(std::size_t peer, const notice& n, steady_time now,
+                                     output& out) {
+    constexpr std::uint64_t most_doublings = 10;
+    const nanoseconds shortest_probation = 3 * options_.election_timeout;
+    const auto is_offering = [&](const peer_progress& p) {
+        return now < saturating_add(p.offer.heard_at, options_.election_timeout) && !p.is_learner;
+    };
+
+    peer_progress& p = peers_[peer];
+    detail::leadership_offer& offer = p.offer;
+    const bool is_steady = is_offering(p) && n.start == offer.start && p.new_disk == 0;
+    const bool has_caught_up = std::min(p.match, n.applied) >= offer.target;
+    const bool is_late = now >= saturating_add(offer.target_at, options_.election_timeout / 2);
+    if (!is_steady || (is_late && !has_caught_up)) {
+        offer.due_at = steady_time::max();
+    } else if (has_caught_up) {
+        const int factor = 1 << std::min(p.short_terms, most_doublings);
+        offer.due_at = std::min(offer.due_at, saturating_add(now, factor * shortest_probation));
+    }
+    if (has_caught_up) {
+        offer.target = commit_;
+        offer.target_at = now;
+    }
+    offer.priority = n.priority;
+    offer.start = n.start;
+    offer.heard_at = now;
+
+    if (offer.priority <= options_.priority) return;
+    wake(now, out);
+    if (now < offer.due_at || !has_caught_up || !check_change().has_value()) return;
+    const auto is_better = [&](const peer_progress& other) {
+        return other.offer.priority > offer.priority && is_offering(other) &&
+               other.offer.due_at <= saturating_add(now, shortest_probation);
+    };
+    if (std::any_of(peers_.begin(), peers_.end(), is_better)) return;
+
+    quorum::node_set up;
+    for (unsigned i = 0; i < peers_.size(); ++i)
+        if (i == self_ || is_recent(peers_[i].heard_at, now)) up.insert(i);
+    if (quorums_.votes(up, {}) != vote_result::won) return;
+
+    ++p.short_terms;
+    offer.due_at = steady_time::max();
+    std::ignore = transfer_to(p.name, now, out);
+}
+
+}
+
 // <coterie/consensus/impl/raft/reads.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -56251,6 +57197,7 @@ void basic_raft<C, E, M>::take_heartbeat_answer(std::size_t peer, const message&
             proving_.promise = std::min(proving_.promise, m.promise);
         judge_round(now, out);
     }
+    tell_version(peer, now, out);
     if (p.state == progress_state::snapshot) return continue_snapshot(peer, now, out);
     take_agreement(peer, m, now, out);
     if (now < p.retry_at) return;
@@ -56312,6 +57259,8 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
         fresh_clock_ = m.clock;
         fresh_commit_ = m.index;
     }
+    watch_leader(now);
+    offer_to_lead(now, out);
     message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
     answer.index = shared;
     if (cluster_id_ != 0) answer.promise = own_promise();
@@ -56327,7 +57276,7 @@ void basic_raft<C, E, M>::answer_heartbeat(const std::string& from, const messag
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read(steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (leader_.empty()) return unexpected(raft_errc::not_leader);
+    if (leader_.empty() || is_removed()) return unexpected(why_not_leader());
     if (reads_.size() >= options_.max_reads) return unexpected(raft_errc::busy);
     const std::uint64_t number = ++last_read_;
     add_read(number, {}, now);
@@ -56431,7 +57380,7 @@ auto basic_raft<C, E, M>::take_read_answer(const message& m, steady_time now, ou
 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
-    if (role_ != raft_role::leader) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader) return unexpected(why_not_leader());
     if (!has_lease(now) || !has_committed_in_term() || applied_ < commit_)
         return unexpected(raft_errc::no_lease);
     return {};
@@ -56440,6 +57389,7 @@ auto basic_raft<C, E, M>::read_by_lease(steady_time now) const -> result<void> {
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::read_stale(std::chrono::nanoseconds max_age, steady_time now) const
     -> result<void> {
+    if (is_removed()) return unexpected(raft_errc::removed);
     if (fresh_clock_ == 0 || applied_ < fresh_commit_) return unexpected(raft_errc::too_old);
     const nanoseconds age(static_cast<nanoseconds::rep>(clock_value(now) - fresh_clock_));
     if (age > shortened(max_age)) return unexpected(raft_errc::too_old);
@@ -56513,7 +57463,7 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::append_commands(std::span<const C> commands, std::size_t bytes,
                                           steady_time now, output& out) -> result<std::uint64_t> {
     wake(now, out);
-    if (role_ != raft_role::leader || self_ == nobody) return unexpected(raft_errc::not_leader);
+    if (role_ != raft_role::leader || self_ == nobody) return unexpected(why_not_leader());
     if (!successor_.empty()) return unexpected(raft_errc::handing_over);
     if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > options_.max_uncommitted_bytes)
         return unexpected(raft_errc::busy);
@@ -56525,7 +57475,8 @@ template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::forward(std::span<const C> commands, steady_time now, output& out)
     -> result<void> {
     wake(now, out);
-    if (leader_.empty() || role_ == raft_role::leader) return unexpected(raft_errc::not_leader);
+    if (leader_.empty() || is_removed() || role_ == raft_role::leader)
+        return unexpected(why_not_leader());
     if (const result<std::size_t> good = check_commands(commands); !good.has_value())
         return unexpected(good.error());
     const bool has_one = !out.messages.empty() && out.messages.back().to == leader_ &&
@@ -56789,6 +57740,8 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         ++begin;
     const bool has_new = begin < end;
     if (has_new) {
+        if (!check_version(detail::machine_version_in(m.entries)))
+            return refuse(raft_errc::old_program);
         const bool loses_members = members_from(begin) != nullptr;
         if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
@@ -57246,7 +58199,7 @@ COTERIE_DETAIL_DECL bool detail::raft_state::complete_arrival() {
     reader r(std::span(a.bytes).first(std::min(a.bytes.size(), max_members_bytes)));
     auto members = codec<configuration>::decode(r);
     const bool is_whole = crc32c(a.bytes) == a.sum;
-    if (!is_whole || !members.has_value()) {
+    if (!is_whole || !members.has_value() || !check_version(members->version)) {
 
         ++refused_messages_;
         a = {};
@@ -57270,14 +58223,18 @@ std::string basic_raft<C, E, M>::continue_stop(const stop_progress& stop, steady
                                                output& out) {
     if (stop.stage == stop_stage::departing) return {};
     if (stop.stage == stop_stage::finishing) {
-        if (stopping_.patient_until == steady_time::min()) {
+
+        const bool awaits_removal =
+            stop.is_leaving && role_ != raft_role::leader && is_still_member();
+        if (!is_stopping()) {
             stopping_.patient_until = saturating_add(now, options_.election_timeout);
             stopping_.last_entry = last_index();
+            stopping_.began = now;
+            if (awaits_removal) wake_voters(out);
         }
-        if (!expects_progress(now)) return {};
-
-        if (stop.is_leaving && role_ == raft_role::follower && is_still_member())
-            return "the entry that removes this node has not come";
+        if (awaits_removal && (is_recent(stopping_.began, now) || expects_progress(now)))
+            return "no member has told this node of its removal";
+        if (is_removed() || !expects_progress(now)) return {};
         return commit_ < stopping_.last_entry ? "entries are not committed" : "";
     }
 
@@ -57304,7 +58261,7 @@ std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
     successor_.clear();
 
     const auto rank = [&](std::size_t i) {
-        return std::pair(peers_[i].match, peers_[i].was_heard);
+        return std::tuple(peers_[i].match, peers_[i].was_heard, peers_[i].offer.priority);
     };
     std::size_t best = nobody;
     for (unsigned i = 0; i < peers_.size(); ++i) {
@@ -57323,6 +58280,7 @@ std::string basic_raft<C, E, M>::seek_successor(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time now, output& out) {
+    if (is_removed()) return describe(raft_errc::removed);
     if (has_lost_disk()) return "this node has lost its disk; remove it and add it again";
     if (const std::vector<std::string> awaited = awaited_voters(); !awaited.empty())
         return "the first voter " + awaited.front() + " has not responded";
@@ -57371,11 +58329,16 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::submit(std::span<const typename S::command> commands, steady_time now,
                                     output& out) -> result<std::uint64_t> {
     if (stopped_by_) return unexpected(*stopped_by_);
+    if (raft_.is_removed()) return unexpected(raft_errc::removed);
     if (commands.size() > options_.max_under_way) return unexpected(raft_errc::too_large);
     if (snapshot_bytes_ > options_.max_state_bytes && !has_room_for(commands, now, out))
         return unexpected(raft_errc::state_too_large);
     std::size_t bytes = under_way_bytes_;
     for (const auto& c : commands) {
+        if constexpr (detail::has_versions<S>) {
+            if (std::cmp_greater(machine().required_version(c), raft_.members().version))
+                return unexpected(raft_errc::needs_version);
+        }
         const std::size_t size = bytes_of(c);
         if (size > options_.raft.max_command_bytes) return unexpected(raft_errc::too_large);
         if (const result<void> good = check_(c); !good.has_value()) return unexpected(good.error());
@@ -57549,6 +58512,7 @@ basic_replicated<S, M>::basic_replicated(const raft_identity& identity, replicat
     COTERIE_DETAIL_REQUIRE_VALID(options_);
     COTERIE_ASSERT(encodable<S> || is_on_disk());
     patience_ = options_.raft.election_timeout;
+    detail::version_gate::support(raft_, detail::machine_version_of<S>());
 }
 
 template <replicable_machine S, class M>
@@ -57576,6 +58540,7 @@ void basic_replicated<S, M>::run_on(const host_traits& host) {
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::start(steady_time now, output& out) {
     if (stopped_by_) return;
+    if (!detail::version_gate::problem(raft_).empty()) return stop_as_too_old(now, out);
     random_ =
         rng(coterie::detail::start_number(name_, boot_, now), "replicated", raft_.log().next());
     if constexpr (is_stored)
@@ -57612,6 +58577,7 @@ void basic_replicated<S, M>::tick(steady_time now, output& out) {
 template <replicable_machine S, class M>
 std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcept {
     if (stopped_by_) return std::nullopt;
+    if (store_failures() > 0) return steady_time();
     steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
                                  time_at_, verifying_.due_at()});
     if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
@@ -57630,18 +58596,47 @@ void basic_replicated<S, M>::restore(persist_token token, const snapshot& s) {
 template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     -> expected<void, decode_error> {
+
+    if (!detail::version_gate::check(raft_, s.members.version)) {
+        raft_.restore(token, s);
+        return {};
+    }
     expected<void, decode_error> loaded;
     if constexpr (is_stored)
         if (is_on_disk()) loaded = disk_.restore(*this, s);
     if constexpr (encodable<S>)
         if (!is_on_disk()) loaded = load_state(s.state);
     if (loaded.has_value()) raft_.restore(token, s);
+    counted_ = token;
     return loaded;
+}
+
+template <replicable_machine S, class M>
+std::string basic_replicated<S, M>::explain_undecodable(reader& r) {
+    (void)r.version(versioned_codec<record>::newest);
+    detail::version_gate::check(raft_, codec<record>::decode_machine_version(r));
+    return detail::version_gate::problem(raft_);
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::stop_as_too_old(steady_time now, output& out) {
+    stopped_by_ = raft_errc::old_program;
+    detail::version_gate::fail_reads(raft_, out);
+    lose_requests(out);
+    tasks_.settle(*this, now, out);
+    out.events.push_back({event(event::old_program, raft_.applied())});
 }
 
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::persisted(persist_token token, steady_time now, output& out) {
     if (stopped_by_) return;
+
+    constexpr persist_token least_records = 4'096;
+    if (token >= counted_ + least_records) {
+        const std::size_t overhead = 64 + name_.size();
+        applied_bytes_ += static_cast<std::size_t>(token - counted_) * overhead;
+        counted_ = token;
+    }
     raft_.persisted(token, now, out);
     settle(now, out);
 }
@@ -57701,6 +58696,7 @@ void basic_replicated<S, M>::settle_running(steady_time now, output& out) {
     if (stopped_by_) return;
     if (options_.tells_applied && raft_.applied() != applied)
         out.events.push_back({event(event::applied, raft_.applied())});
+    if (raft_.is_removed() && raft_.applied() == raft_.committed()) lose_requests(out);
     if (raft_.leader() != leader_ || raft_.term() != term_) {
         leader_ = raft_.leader();
         term_ = raft_.term();
@@ -57724,6 +58720,8 @@ void basic_replicated<S, M>::settle_in_memory(steady_time now, output& out) {
             raft_.refuse_snapshot();
         }
     }
+
+    if (verifying_.is_in_flight() && applied_bytes_ >= snapshot_bytes_) verifying_.hurry(now);
     if (now >= verifying_.due_at() && has_real_time_) verifying_.postpone_if_running(now);
 
     if (now >= verifying_.due_at() && !out.snapshot && !verifying_.finish(raft_, now, out))
@@ -57957,6 +58955,11 @@ private:
 
     bool settle(R& r, steady_time now, typename R::output& out) override {
         if (read_.has_value()) await_read(r, out);
+        if (this->is_cancelled) {
+            if (std::exchange(is_asked, false))
+                out.events.push_back({event(kind::backup_ready, this->number)});
+            return read_.has_value();
+        }
         if (r.stopped_by_) fail(backup_errc::node_stopped);
         this->wake_at = steady_time::max();
         if (!read_.has_value() && !error_.has_value() && !rows_.is_finished()) produce(r, now);
@@ -57981,13 +58984,15 @@ private:
         const bool is_readable = told->event.what == kind::readable;
         out.events.erase(told);
         read_.reset();
+        if (this->is_cancelled) return;
         if (!is_readable)
             return fail(r.stopped_by_ ? backup_errc::node_stopped : backup_errc::no_leader);
         using machine = decltype(r.machine_);
         this->wants_changes = r.is_on_disk();
         this->is_state_replaced = false;
-        head_ = encode_backup_head({r.is_on_disk(), backup_label_of<machine>()});
-        end_ = {r.raft_.applied(), r.raft_.cluster_id()};
+        end_ = {r.raft_.applied(), r.raft_.cluster_id(), r.raft_.members().version};
+        head_ = encode_backup_head(
+            {r.is_on_disk(), backup_label_of<machine>(), end_.cluster_version != 0});
         most_waiting_ =
             std::max(r.options_.raft.max_catch_up_bytes, r.options_.raft.max_uncommitted_bytes);
         if constexpr (encodable<machine>)
@@ -58006,6 +59011,9 @@ private:
 
     void scan(R& r, steady_time now) {
         if (this->is_state_replaced) return fail(backup_errc::interrupted);
+
+        if (r.raft_.members().version != end_.cluster_version)
+            return fail(backup_errc::interrupted);
         if (waiting() >= most_part_bytes) return;
         if (now >= step_at_) {
             step_at_ = saturating_add(now, this->step_interval);
@@ -58086,6 +59094,8 @@ private:
 template <class Machine>
 class backup_call : public task_call<backup_part, backup_errc> {
 public:
+    static constexpr bool can_undo = true;
+
     explicit backup_call(std::optional<std::uint64_t> number) : number_(number) {}
 
     expected<std::uint64_t, error> begin(auto& state, steady_time now, auto& out) const {
@@ -58096,9 +59106,28 @@ public:
         return with_call_error(hosted.call(
             [&](auto& state, steady_time, auto&) { return state.take_backup_part(e.number); }));
     }
+    static auto abandon(auto& state, std::uint64_t number, steady_time now, auto& out) {
+        state.cancel_backup(number, now, out);
+        return coterie::detail::abandoned::in_flight;
+    }
+    static void undo(auto& state, const backup_part& part, steady_time now, auto& out) {
+        state.cancel_backup(part.number, now, out);
+    }
 
 private:
     std::optional<std::uint64_t> number_;
+};
+
+template <class Machine>
+struct cancel_backup_call
+    : coterie::detail::call_type<void, backup_errc, coterie::detail::call_effect::none,
+                                 coterie::detail::call_series::polled> {
+    std::uint64_t number;
+
+    std::optional<result> poll(auto& state, steady_time now, auto& out) const {
+        state.cancel_backup(number, now, out);
+        return result();
+    }
 };
 
 }
@@ -58107,6 +59136,7 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::backup(steady_time now, output& out)
     -> expected<std::uint64_t, backup_errc> {
     if (stopped_by_) return unexpected(backup_errc::node_stopped);
+    if (raft_.is_removed()) return unexpected(backup_errc::removed);
     if (tasks_.all.size() >= most_tasks) return unexpected(backup_errc::busy);
     const result<std::uint64_t> confirmation = raft_.read(now, out);
     if (!confirmation.has_value())
@@ -58129,6 +59159,13 @@ auto basic_replicated<S, M>::continue_backup(std::uint64_t number, steady_time n
     task->is_asked = true;
     settle(now, out);
     return number;
+}
+
+template <replicable_machine S, class M>
+void basic_replicated<S, M>::cancel_backup(std::uint64_t number, steady_time now, output& out) {
+    if (auto* const task = detail::backup_task<basic_replicated>::find(*this, number))
+        task->is_cancelled = true;
+    settle(now, out);
 }
 
 template <replicable_machine S, class M>
@@ -58470,6 +59507,7 @@ std::string disk_state::problem(R& r) const {
     const auto header = decode_header<R>(store.header());
     if (!store.failure().empty()) return store.failure();
     if (!header) return "a later program has written the state store; start that one";
+    if (!r.raft_.check_version(header->members.version)) return version_gate::problem(r.raft_);
     if (header->index > 0 && header->disk != r.raft_.disk_)
         return "the state store belongs to another Raft log, or its log is missing; restore or "
                "delete both together";
@@ -58626,6 +59664,8 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
 template <class R>
 void disk_state::commit(R& r) {
     const std::vector<std::byte> header = encode_header(header_of(r));
+
+    if (!decode_header<R>(header)) return store_of(r).fail("a result of apply does not decode");
     store_of(r).commit(r.raft_.applied(), header);
     header_bytes_ = header.size();
     uncommitted_bytes_ = 0;
@@ -58660,15 +59700,13 @@ template <class R>
 void disk_state::stop(R& r, typename R::output& out) {
     using event = typename R::event;
     r.stopped_by_ = raft_errc::storage_failed;
-
-    for (auto& read : r.raft_.reads_) read.is_confirmed = false;
-    r.raft_.fail_reads(out);
+    r.raft_.fail_all_reads(out);
     for (auto& told : out.events) {
         event& e = told.event;
         if (e.what == event::answered) e = event(event::lost, e.number);
         if (e.what == event::readable) e.what = event::read_failed;
     }
-    while (r.begin_ < r.requests_.size()) r.finish(r.first_, nullptr, out);
+    r.lose_requests(out);
     out.events.push_back({event(event::storage_failed, r.raft_.applied())});
 }
 
@@ -58682,17 +59720,31 @@ struct backup_summary {
     std::uint64_t cluster_id = 0;
     std::uint64_t bytes = 0;
     bool has_rows = false;
+    std::uint32_t cluster_version = 0;
+    std::uint64_t revision = 0;
+};
+
+struct restore_options {
+
+    std::uint64_t revision_jump = 1'000'000'000'000;
 };
 
 template <replicable_machine Machine>
 [[nodiscard]] expected<backup_summary, backup_error> check_backup(backup_source source);
 
 template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
+[[nodiscard]] expected<backup_summary, backup_error> restore_backup(
+    backup_source source, const raft_identity& identity, const restore_options& options,
+    Machine& machine, Files& files, const std::string& directory, Sleeper&& wait = {});
+
+template <replicable_machine Machine, file_system Files, sleeper Sleeper = blocking_sleeper>
 [[nodiscard]] expected<backup_summary, backup_error> restore_backup(backup_source source,
                                                                     const raft_identity& identity,
                                                                     Machine& machine, Files& files,
                                                                     const std::string& directory,
-                                                                    Sleeper&& wait = {});
+                                                                    Sleeper&& wait = {}) {
+    return restore_backup(std::move(source), identity, {}, machine, files, directory, wait);
+}
 
 namespace detail {
 
@@ -58703,7 +59755,7 @@ public:
 
     struct content {
         backup_summary summary;
-        std::uint32_t fingerprint = 0;
+        std::uint64_t term = 0;
         std::vector<std::byte> state;
     };
 
@@ -58713,7 +59765,8 @@ public:
     }
 
     template <class Machine, class Loaded, class TakeRows>
-    static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
+    static result<content> read(backup_source& source, bool has_store, std::uint64_t jump,
+                                TakeRows take_rows) {
         backup_reader in(source);
         const result<backup_head> head = in.read_head();
         if (!head.has_value()) return unexpected(head.error());
@@ -58734,19 +59787,39 @@ public:
         if (!end.has_value()) return unexpected(end.error());
         if (end->index == 0 || end->index > max_index / 2)
             return refusal(backup_errc::damaged, "invalid index");
-        if (!head->has_rows && !is_encoding_of<Loaded>(std::span(state).subspan(state_at)))
-            return refusal(backup_errc::other_machine, "the codec does not decode the state");
-        return content{{end->index, end->cluster_id, in.size(), head->has_rows},
-                       in.fingerprint(),
-                       std::move(state)};
+        if (end->cluster_version > machine_version_of<Machine>())
+            return refusal(
+                backup_errc::unsupported_version,
+                "expected machine_version " + std::to_string(end->cluster_version) + " or later");
+
+        const backup_summary summary{end->index, end->cluster_id, in.size(), head->has_rows,
+                                     end->cluster_version};
+        content found{summary, 1 + (in.fingerprint() >> 8), std::move(state)};
+        if (head->has_rows) return found;
+        if constexpr (encodable<Loaded>) {
+            const auto bytes = std::span(found.state).subspan(state_at);
+            if (auto loaded = decode<Loaded>(bytes, coterie::detail::stored_limits())) {
+                if constexpr (requires { loaded->skip_revisions(jump); }) {
+                    if (!loaded->skip_revisions(jump)) return refusal(backup_errc::jump_too_large);
+                    found.summary.revision = loaded->revision();
+
+                    found.term += jump;
+                    found.state.resize(state_at);
+                    writer(found.state).raw(encode(*loaded));
+                }
+                return found;
+            }
+        }
+        return refusal(backup_errc::other_machine, "the codec does not decode the state");
     }
 
     template <class Machine, class TakeRows>
-    static result<content> read(backup_source& source, bool has_store, TakeRows take_rows) {
+    static result<content> read(backup_source& source, bool has_store, std::uint64_t jump,
+                                TakeRows take_rows) {
         if constexpr (requires { typename Machine::in_memory; })
             if (has_store)
-                return read<Machine, typename Machine::in_memory>(source, has_store, take_rows);
-        return read<Machine, Machine>(source, has_store, take_rows);
+                return read<Machine, typename Machine::in_memory>(source, true, jump, take_rows);
+        return read<Machine, Machine>(source, has_store, jump, take_rows);
     }
 
     static result<configuration> members_of(const raft_identity& identity) {
@@ -58763,14 +59836,14 @@ public:
 
     static raft_snapshot snapshot_of(content& from, configuration members,
                                      const raft_identity& identity) {
-        const std::uint64_t term = 1 + (from.fingerprint >> 8);
         const std::uint64_t start =
             coterie::detail::start_number(identity.name, identity.boot, steady_time());
-        return {.disk = rng(start, "restore", term)() | 1,
-                .term = term,
+        members.version = from.summary.cluster_version;
+        return {.disk = rng(start, "restore", from.term)() | 1,
+                .term = from.term,
                 .vote = {},
                 .index = from.summary.index,
-                .log_term = term,
+                .log_term = from.term,
                 .members = std::move(members),
                 .state = std::move(from.state)};
     }
@@ -58828,13 +59901,6 @@ public:
     }
 
 private:
-    template <class State>
-    [[nodiscard]] static bool is_encoding_of([[maybe_unused]] std::span<const std::byte> bytes) {
-        if constexpr (encodable<State>)
-            return decode<State>(bytes, coterie::detail::stored_limits()).has_value();
-        return false;
-    }
-
     template <class Sleeper>
     static result<void> await(state_store& store, bool store_progress::* flag, Sleeper& wait) {
         for (;;) {
@@ -58852,18 +59918,16 @@ private:
 template <replicable_machine Machine>
 expected<backup_summary, backup_error> check_backup(backup_source source) {
     const auto read = detail::restorer::read<Machine>(
-        source, stored_machine<Machine>,
+        source, stored_machine<Machine>, 0,
         [](const std::vector<row_change>&) { return expected<void, backup_error>(); });
     if (!read.has_value()) return unexpected(read.error());
     return read->summary;
 }
 
 template <replicable_machine Machine, file_system Files, sleeper Sleeper>
-expected<backup_summary, backup_error> restore_backup(backup_source source,
-                                                      const raft_identity& identity,
-                                                      [[maybe_unused]] Machine& machine,
-                                                      Files& files, const std::string& directory,
-                                                      Sleeper&& wait) {
+expected<backup_summary, backup_error> restore_backup(
+    backup_source source, const raft_identity& identity, const restore_options& options,
+    [[maybe_unused]] Machine& machine, Files& files, const std::string& directory, Sleeper&& wait) {
     using detail::restorer;
     state_store* store = nullptr;
     if constexpr (stored_machine<Machine>) store = machine.store();
@@ -58875,8 +59939,8 @@ expected<backup_summary, backup_error> restore_backup(backup_source source,
         if (store != nullptr) restorer::drop_rows(*store);
         return unexpected(why);
     };
-    auto read =
-        restorer::read<Machine>(source, store != nullptr, [&](std::vector<row_change> rows) {
+    auto read = restorer::read<Machine>(
+        source, store != nullptr, options.revision_jump, [&](std::vector<row_change> rows) {
             return restorer::add_rows(*store, std::move(rows), wait);
         });
     if (!read.has_value()) return give_up(read.error());
@@ -59075,6 +60139,7 @@ void disk_state::finish_copy(R& r, std::span<const std::byte> bytes) {
         ++r.unreadable_snapshots_;
         return;
     }
+    if (!raft.check_version(header->members.version)) return;
 
     if (header->index <= raft.committed() || raft.has_arrived_state()) return;
     if (is_dirty_) commit(r);
@@ -59235,6 +60300,8 @@ enum class verify_errc : std::uint8_t {
     no_cluster_id,
 
     unknown_request,
+
+    removed,
 };
 
 [[nodiscard]] constexpr const char* describe(verify_errc code) noexcept {
@@ -59245,6 +60312,7 @@ enum class verify_errc : std::uint8_t {
         case verify_errc::no_cluster_id:
             return "the cluster has no id yet; start and upgrade all members";
         case verify_errc::unknown_request: return "no such comparison";
+        case verify_errc::removed: return "this node was removed from its cluster";
     }
     return "unknown verify error";
 }
@@ -59306,6 +60374,11 @@ public:
         begin(now);
     }
 
+    static void cancel(R& r, std::uint64_t number, steady_time now, typename R::output& out) {
+        if (replica_task<R>* const task = r.tasks_.find(number)) task->is_cancelled = true;
+        r.settle(now, out);
+    }
+
     std::optional<expected<verification, verify_errc>> result;
 
 private:
@@ -59333,8 +60406,13 @@ private:
     }
 
     bool settle(R& r, steady_time now, typename R::output& out) override {
+        if (this->is_cancelled) {
+            if (!is_told_) tell(unexpected(verify_errc::unknown_request), now, out);
+            return false;
+        }
         if (is_told_) return result.has_value() && now < this->wake_at;
         if (r.stopped_by_) return tell(unexpected(verify_errc::node_stopped), now, out);
+        if (r.raft_.is_removed()) return tell(unexpected(verify_errc::removed), now, out);
 
         if (std::exchange(this->is_state_replaced, false)) begin(now);
         if (index_ == 0) return ask(r, now, out);
@@ -59441,6 +60519,11 @@ public:
     static std::optional<result> take(auto& hosted, const auto& e) {
         return with_call_error(hosted.call(
             [&](auto& state, steady_time, auto&) { return state.take_verification(e.number); }));
+    }
+    template <class R>
+    static auto abandon(R& state, std::uint64_t number, steady_time now, auto& out) {
+        verify_task<R>::cancel(state, number, now, out);
+        return coterie::detail::abandoned::in_flight;
     }
 };
 
@@ -62424,6 +63507,8 @@ public:
 
     [[nodiscard]] bool has_news(const key_range& keys, std::uint64_t after) const;
 
+    [[nodiscard]] bool skip_revisions(std::uint64_t count);
+
     [[nodiscard]] const keyspace_limits& limits() const noexcept { return limits_; }
 
     [[nodiscard]] std::uint64_t revision() const noexcept { return revision_; }
@@ -62563,6 +63648,22 @@ COTERIE_DETAIL_DECL reply keyspace::apply(const request& q) {
         case request_kind::commit: return commit(q.changes);
         default: return answer_with(store_errc::invalid);
     }
+}
+
+COTERIE_DETAIL_DECL bool keyspace::skip_revisions(std::uint64_t count) {
+    constexpr std::uint64_t most = std::uint64_t{1} << 61;
+    if (count == 0) return true;
+    if (count > most || revision_ > most - count) return false;
+    revision_ += count;
+
+    forgotten_ = revision_;
+    history_.clear();
+    history_bytes_ = 0;
+
+    constexpr std::uint64_t factor = 0x9e3779b97f4a7c15;
+    for (auto& [number, l] : std::exchange(leases_, {})) leases_[number * factor] = std::move(l);
+    for (auto& [key, e] : entries_) e.lease *= factor;
+    return true;
 }
 
 COTERIE_DETAIL_DECL reply keyspace::grant(const request& q) {
@@ -72787,6 +73888,7 @@ private:
     bool is_state_lost_ = false;
     bool is_unreadable_ = false;
     bool is_length_told_ = false;
+    std::size_t saved_bytes_ = 0;
     detail::integrity integrity_;
     arriving_state arriving_;
 
@@ -83060,7 +84162,15 @@ auto basic_leader_follower<M>::append(std::span<const std::byte> command, steady
 
 template <class M>
 void basic_leader_follower<M>::note_length(output& out) {
-    if (is_length_told_ || log_.memory(log_.base(), log_.last()) < options_.max_log_bytes / 2)
+    if (is_length_told_) return;
+
+    constexpr std::uint64_t record_overhead = 64;
+    constexpr std::size_t least_bytes = std::size_t{16} << 20;
+    const std::uint64_t first = std::clamp(saved_, log_.base(), log_.last());
+    const std::uint64_t last = std::clamp(applied_, first, log_.last());
+    const std::uint64_t freed = log_.memory(first, last) + (last - first) * record_overhead;
+    if (freed < std::max(least_bytes, saved_bytes_) &&
+        log_.memory(log_.base(), log_.last()) < options_.max_log_bytes / 2)
         return;
     is_length_told_ = true;
     tell({.what = kind::snapshot_due}, out);
@@ -83338,6 +84448,7 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
                                  .log = log_.part(base, log_.last(), true),
                                  .state = {},
                                  .members = stored_members()}};
+    saved_bytes_ = state.size();
     out.snapshot->snapshot.state = std::move(state);
 }
 

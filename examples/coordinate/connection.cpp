@@ -41,7 +41,7 @@ void note(const std::string& line) {
 }
 
 void note_restored() {
-    note("the store was restored from a backup; revisions and fencing tokens have gone back");
+    note("the store was restored from a backup; keys or fencing tokens have gone back");
 }
 
 std::string why_ended(const coterie::adapt::holding& held) {

@@ -165,6 +165,14 @@ class Operators(OperatorTest):
             others["c"].send_signal(signal.SIGCONT)
             await self.until(lambda: self.ask(a, "SET", "colour", "blue"), ["OK"])
 
+    async def test_the_highest_priority_leads_both_logs(self):
+        first = await self.run_node("a", "--engine", "raft", "--coordination", "127.0.0.1:0")
+        at = ["--at", first.clients]
+        await self.run_node("b", "--join", f"127.0.0.1:{first.port}", "--priority", "1")
+        await self.shows(at, r"\bb +alive .* no member")
+        self.assertEqual((await run("members", "add", "b", *at))[0], 0)
+        await self.shows(at, r"\bb +alive .* leader", "^coordination: b leads")
+
     async def test_members_find_each_other_again(self):
         """Those that came later are named by no command line, and the first node has gone for ever."""
         serves = ["--coordination", "127.0.0.1:0"]

@@ -280,6 +280,10 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         "address of the service for locks, leases and elections, which `coordinate --raft` uses")
         ->default_str("none")
         ->check(examples::no_octal_address());
+    add(raft, "--priority", into.priority, "N",
+        "the voter with the highest one leads, once it has kept up for a while")
+        ->default_str("0")
+        ->check(examples::whole_number());
     app.add_flag("--lease", into.reads_by_lease,
                  "serve reads from a leader lease, which saves a round trip but relies on the "
                  "nodes' clocks")
@@ -314,6 +318,7 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
     o.engine = a.engine;
     if (o.engine.empty()) o.engine = a.join.empty() ? "dynamo" : "raft";
     o.reads_by_lease = a.reads_by_lease;
+    o.priority = a.priority;
     o.is_state_on_disk = a.is_state_on_disk;
     o.coordination = a.coordination;
     o.key_file = a.key_file;
@@ -350,6 +355,7 @@ std::expected<node_options, std::string> read_node_arguments(const node_argument
         return o;
     }
     if (a.reads_by_lease) return refusal("--lease: expected --engine raft beside it");
+    if (a.priority != 0) return refusal("--priority: expected --engine raft beside it");
     if (a.is_state_on_disk) return refusal("--state-on-disk: expected --engine raft beside it");
     if (!a.coordination.empty()) return refusal("--coordination: expected --engine raft beside it");
     if (auto read = read_copies(a, o); !read.has_value())

@@ -29,6 +29,7 @@ struct node_arguments {
     std::optional<bool> syncs;
     bool reads_by_lease = false;
     bool is_state_on_disk = false;
+    unsigned priority = 0;
     std::string coordination;
     std::string key_file;
     std::string password_file;

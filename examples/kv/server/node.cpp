@@ -193,7 +193,8 @@ started_engine start_engine(examples::socket_node& process, const node_options& 
                    .before_stop = [outer] { (*outer)->stop(); },
                    .rows = *rows,
                    .on_failure = end_at_once,
-                   .bytes_received = [&process] { return process.network().bytes_received; }});
+                   .bytes_received = [&process] { return process.network().bytes_received; },
+                   .priority = options.priority});
         if (!made.has_value()) {
             const bool may_lack_store =
                 *rows == nullptr && made.error().detail.starts_with("state in the snapshot");

@@ -29,6 +29,7 @@ struct node_options {
     unsigned n = 3, r = 2, w = 2;  ///< of the engine dynamo
     bool syncs = true;             ///< of the engine dynamo
     bool reads_by_lease = false;   ///< of the engine raft
+    unsigned priority = 0;         ///< of the engine raft
     std::string coordination;      ///< the same: where it serves coordination/; empty: nowhere
     std::string key_file;          ///< seals what nodes say to each other
 
