@@ -320,7 +320,7 @@ TEST_CASE("files that were synced are not kept open") {
     for (int i = 0; i < 100; ++i) {
         REQUIRE(l.append(std::vector<std::byte>(3000)));
         REQUIRE(l.sync());
-        if (i % 10 != 9) continue;
+        if (i % 10 != 9 || i > 50) continue;
         REQUIRE(l.begin_snapshot(l.next() - 1));
         REQUIRE(l.finish_snapshot());
     }

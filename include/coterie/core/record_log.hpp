@@ -302,7 +302,8 @@ void record_log<Files>::mark_synced() {
 // A segment has its name only when it is whole, and when all records before it are durable.
 template <file_system Files>
 auto record_log<Files>::begin_segment() -> result<void> {
-    if (appending_ && synced_ < written_) {
+    // The last mark is synced too, because a file system keeps a file open until all of it is.
+    if (appending_) {
         if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
         synced_ = written_;
     }
@@ -363,6 +364,7 @@ auto record_log<Files>::copy_uncovered() -> result<void> {
     while (records->number() <= covered_)
         if (const auto skipped = records->next_whole(); !skipped.has_value())
             return unexpected(skipped.error());
+    if (records->offset() < old.size / 2) return {};  // The copy would take more than it frees.
 
     detail::file_window<Files> file(files_.files(), path(old), old.size);
     const auto salt = detail::read_header(file, 'r', old.first);
@@ -370,7 +372,7 @@ auto record_log<Files>::copy_uncovered() -> result<void> {
     const auto size =
         files_.make(new_segment(), {.kind = 'r', .number = covered_ + 1, .salt = *salt});
     if (!size.has_value()) return unexpected(size.error());
-    segment fresh{.first = covered_ + 1, .size = *size};
+    segment fresh{.first = covered_ + 1, .size = *size, .is_inherited = true};
     constexpr std::uint64_t step = 1024 * 1024;
     for (std::uint64_t at = records->offset(); at < old.size; at += step) {
         const auto part = file.view(at, static_cast<std::size_t>(std::min(step, old.size - at)));

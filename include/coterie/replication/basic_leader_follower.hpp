@@ -360,7 +360,7 @@ private:
     bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
     bool is_unreadable_ = false;  // This node's own snapshot could not be loaded.
     bool is_length_told_ = false;
-    std::size_t saved_bytes_ = 0;  // of the last state that this process has saved
+    std::size_t saved_bytes_ = 0;  // of the state in the last snapshot
     detail::integrity integrity_;
     arriving_state arriving_;
 

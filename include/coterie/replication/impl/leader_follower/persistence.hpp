@@ -62,6 +62,7 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     log_ = s.log;
     members_ = s.members;
     saved_ = applied_ = commit_ = s.index;
+    saved_bytes_ = s.state.size();
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
 

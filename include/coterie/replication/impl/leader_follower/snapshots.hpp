@@ -281,6 +281,7 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
     }
     log_ = std::move(a.starts);
     saved_ = applied_ = commit_ = log_.base();
+    saved_bytes_ = a.bytes.size();
     is_length_told_ = false;
     ++snapshots_installed_;
     installed_token_ = ++last_token_;
