@@ -39,8 +39,13 @@ public:
     backup_file_call(const asio_handle<P>& shared, std::string path)
         : shared_(shared), path_(std::move(path)) {}
 
-    std::optional<result> poll(P& /*state*/, steady_time /*now*/, auto& /*out*/) {
-        if (job_ != nullptr) return job_->is_done ? job_->outcome : std::nullopt;
+    std::optional<result> poll(P& state, steady_time now, auto& out) {
+        if (job_ != nullptr) {
+            if (!job_->is_done) return std::nullopt;
+            // An overloaded host may have refused the worker's own cancellation.
+            state.cancel_backup(job_->number, now, out);
+            return job_->outcome;
+        }
         job_ = std::make_shared<job>();
         if (shared_.mailbox_->start_worker([copy = *this] { copy.run(); })) return std::nullopt;
         return not_applied(call_errc::overloaded, consensus::backup_errc::busy);

@@ -95,7 +95,7 @@ struct replicated_options {
     std::size_t max_sessions = 65'536;
     /// A client that is silent for this time, by the log's clock, is forgotten. At least 1 ms.
     std::chrono::nanoseconds session_timeout = std::chrono::hours(1);
-    /// Bytes of commands between two snapshots, or checkpoints. If the last snapshot was larger, its size counts.
+    /// Bytes of log between two snapshots, or checkpoints. If the last snapshot was larger, its size counts.
     std::size_t snapshot_after_bytes = std::size_t{16} << 20;
     bool tells_applied = false;  ///< whether the event `applied` comes
     /// The largest encoding of a state in memory. Above it `submit` returns state_too_large, unless the machine has
@@ -231,9 +231,13 @@ public:
 
     /// Returns this node's copy of the state. It may be old: see `read`. Read the rows of a store by `query`.
     [[nodiscard]] const Machine& machine() const noexcept { return machine_; }
-    /// Returns the value of `f(machine())`. Errors: storage_failed, since a damaged row has looked like a missing one to `f`.
+    /// Returns the value of `f(machine())`. Errors: `stopped_by()`; storage_failed, since a damaged row has looked like a
+    /// missing one to `f`.
     template <std::invocable<const Machine&> F>
     [[nodiscard]] result<detail::query_value<Machine, F>> query(F f) const {
+        static_assert(!std::is_void_v<detail::query_value<Machine, F>>,
+                      "a query returns what it has read");
+        if (stopped_by_) return unexpected(*stopped_by_);
         result<detail::query_value<Machine, F>> found(std::in_place, f(machine_));
         if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
         return found;

@@ -90,7 +90,8 @@ protected:
 
     /// Records an error. Call it again for each read that is refused afterwards.
     void fail(std::string why) const {
-        if (failures_++ == 0) failure_ = why.empty() ? "unknown error" : std::move(why);
+        if (failure_.empty()) failure_ = std::move(why);
+        if (!failure_.empty()) ++failures_;
     }
 
 private:

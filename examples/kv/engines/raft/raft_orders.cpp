@@ -11,6 +11,7 @@
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 
 #include "kv/engines/engine.hpp"
@@ -54,9 +55,9 @@ void raft_orders::administer(const words& command, reply_handler done) {
     if (adds && node != node_->name() && !reachable_.contains(node))
         return answer("ERR " + node + ": expected a node that runs; see KV NODES");
 
-    orders_->emplace(++last_order_, order{std::move(done), adds ? node : ""});
-    const auto finish = [this, node, number = last_order_,
-                         orders = std::weak_ptr(orders_)](const auto& result) {
+    const std::uint64_t number = ++last_order_;
+    orders_->emplace(number, order{std::move(done), adds ? node : "", {}});
+    const auto finish = [this, node, number, orders = std::weak_ptr(orders_)](const auto& result) {
         if (orders.expired()) return;
         if (result.has_value()) return finish_order(number, "");
         if (result.error().is_indeterminate)
@@ -65,15 +66,19 @@ void raft_orders::administer(const words& command, reply_handler done) {
             log().leader().empty() ? raft_errc::not_leader : raft_errc::change_pending;
         finish_order(number, explain(result.error().cause.value_or(waited_for), node));
     };
-    if (transfers)
-        keys_->transfer_to(node, options_->timeout, finish);
-    else
-        keys_->change_member(adds ? change_kind::add_voter : change_kind::remove, node,
-                             options_->timeout, finish);
+    const change_kind change = adds ? change_kind::add_voter : change_kind::remove;
+    const coterie::call_id call =
+        transfers ? keys_->transfer_to(node, options_->timeout, finish)
+                  : keys_->change_member(change, node, options_->timeout, finish);
+    if (orders_->contains(number)) orders_->at(number).call = call;
 }
 
 void raft_orders::finish_order(std::uint64_t number, std::string_view error) {
-    if (auto found = orders_->extract(number)) found.mapped().done(reply_of(error));
+    auto found = orders_->extract(number);
+    if (!found) return;
+    // A repeated KV ADD may still wait for its turn, and must not undo a later removal.
+    keys_->cancel(found.mapped().call);
+    found.mapped().done(reply_of(error));
 }
 
 // Returns the error, or an empty string.
@@ -171,7 +176,7 @@ void raft_orders::hear(const shared_keys::event& e) {
 void raft_orders::finish_additions() {
     std::vector<std::uint64_t> added;
     for (const auto& [number, o] : *orders_)
-        if (log().members().is_voter(o.new_voter)) added.push_back(number);
+        if (has_name(log().members().voters, o.new_voter)) added.push_back(number);
     for (const std::uint64_t number : added) finish_order(number, "");
 }
 

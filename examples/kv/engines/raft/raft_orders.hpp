@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include <coterie/consensus/raft_event.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/hosted.hpp>
@@ -54,6 +55,7 @@ private:
     struct order {
         reply_handler done;
         std::string new_voter;  // of KV ADD
+        coterie::call_id call;
     };
 
     [[nodiscard]] const shared_keys::raft_type& log() const { return keys_->protocol().log(); }
