@@ -304,7 +304,7 @@ TEST_CASE("backups of version 1 open, and those of a later version are refused")
         CHECK(c.rows(0) == test::ledger_rows{{"count", "1"}, {"k", "v"}});
     }
     backup_bytes later(on_disk.begin(), on_disk.begin() + 14);
-    later[8] = std::byte{2};
+    later[8] = std::byte{3};
     writer(later).fixed(crc32c(later));
     CHECK(refusal_of(later) == backup_errc::unsupported_version);
 }

@@ -133,8 +133,11 @@ void check_changes_of_membership() {
     c.on("a").change_member(change_kind::add_voter, "d", seconds(10), c.note());
     CHECK(c.run() == results{"voters=(a b c) learners=(e)", "voters=(a b c d) learners=(e)"});
 
+    // A follower forwards its changes.
     c.on("b").change_member(change_kind::remove, "d", seconds(10), c.note());
-    CHECK(c.run() == results{"not the leader: a leads (not applied)"});
+    CHECK(c.run() == results{"voters=(a b c) learners=(e)"});
+    c.on("e").change_member(change_kind::add_voter, "d", seconds(10), c.note());
+    CHECK(c.run() == results{"voters=(a b c d) learners=(e)"});
 
     // Two voters change, which takes joint consensus, and the leader removes itself.
     c.on("a").change_members({{change_kind::add_voter, "e"}, {change_kind::remove, "a"}},

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <coterie/consensus/raft.hpp>
+#include <coterie/consensus/raft_message.hpp>
 
 #include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
@@ -189,7 +190,10 @@ TEST_CASE("a removed node that goes on running does not depose a hibernating lea
         c.run(1s);
         // The node has the entry that removes it, and never hears that it is committed.
         const std::uint64_t committed = c["a"].committed();
-        c.lose_if([&](const auto& l) { return l.to == "c" && l.what.commit > committed; });
+        c.lose_if([&](const auto& l) {
+            return l.to == "c" && (l.what.commit > committed ||
+                                   l.what.kind == coterie::consensus::raft_kind::notice);
+        });
         REQUIRE(c.change("a", {{change_kind::remove, "c"}}).has_value());
         const std::uint64_t term = c["a"].term();
         c.run(60s);

@@ -76,6 +76,32 @@ TEST_CASE("a node that began alone is refused, and both sides say so") {
     CHECK(c.state("d") == commands{1, 2, 3});
 }
 
+TEST_CASE("an empty node with the id and the later term of another cluster can be added") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    c.add("d");
+    c.lose_if([](const cluster::letter& l) {
+        return l.from == "d" || (l.to == "d" && l.what.kind != raft_kind::heartbeat);
+    });
+    change(c, change_kind::add_voter, "d");
+    c.lose_if([](const cluster::letter& l) {
+        return l.to != "d" || l.what.kind != raft_kind::heartbeat;
+    });
+    c.alter([](const std::string&, cluster::message& m) {
+        m.cluster_id = 77;
+        m.term = 100;
+    });
+    c.run(milliseconds(200));
+    REQUIRE(c["d"].cluster_id() == 77);
+
+    c.alter({});
+    c.lose_if({});
+    c.run(seconds(10));
+    CHECK(c["a"].members().counts("d"));
+    CHECK(c.state("d") == commands{1});
+}
+
 TEST_CASE("the id of a cluster outlives restarts and snapshots") {
     cluster c({"a", "b", "c"}, {.kept_entries = 0});
     REQUIRE(c.elect("a"));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <coterie/consensus/raft.hpp>
+#include <coterie/consensus/raft_message.hpp>
 
 #include "consensus/raft_cluster.hpp"
 #include "support/catch.hpp"
@@ -206,6 +207,9 @@ TEST_CASE("a node that was removed while it was away does not disturb the others
         CHECK(to_string(c["b"].members()) == "voters=(a b)");
         CHECK(to_string(c["c"].members()) == "voters=(a b c)");
         c.heal();
+        // A node of 0.3.0 reads no notice, and goes on to campaign.
+        c.lose_if(
+            [](const auto& l) { return l.what.kind == coterie::consensus::raft_kind::notice; });
         c.run(60s);
         CHECK(c["c"].role() != raft_role::leader);
         CHECK(c["c"].status().elections > 10);

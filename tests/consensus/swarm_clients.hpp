@@ -55,6 +55,7 @@ protected:
     struct watch {
         std::map<std::uint64_t, request> commands, reads;  // by number
         std::uint64_t answers = 0, readings = 0;
+        bool was_removed = false;
         std::uint64_t applied = 0, state = 0, voted_in = 0;
         consensus::raft_role role{};
         bool is_hibernating = false;
@@ -161,8 +162,9 @@ protected:
         }
         if constexpr (!is_async) {
             if (e.what == e.answered) answer(n, e.number, e.answer);
+            if (e.what == e.removed) w.was_removed = true;
             if (e.what == e.lost)
-                require(w.commands.erase(e.number) == 1 && forgets_sessions_,
+                require(w.commands.erase(e.number) == 1 && (forgets_sessions_ || w.was_removed),
                         "a command is reported lost without a reason");
         }
     }

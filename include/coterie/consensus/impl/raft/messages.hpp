@@ -153,17 +153,15 @@ auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m,
     if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
-    if (*peer == nobody && m.cluster_id == cluster_id_ && !is_from_leader(m))
-        tell_if_removed(from, now, out);
     const bool is_current = m.term >= term_;
     if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
             return refuse(good.error());
         if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
-    // An empty node may have its term from another cluster. A leader hears of that term only under its own id.
-    if (is_current || is_introduction(m) || last_index() == 0) learn_identity(*peer, m, now, out);
+    if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
+    if (is_vote_request(m) && m.cluster_id == cluster_id_) tell_if_removed(from, now, out);
     if (is_vote_request(m) && (*peer != nobody || is_hibernating_)) {
         // A restarted or removed node finds the others asleep. First their leader has the chance to say that it is there.
         const bool was_hibernating = is_hibernating_;
@@ -250,20 +248,24 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& m, output& out)
     -> result<void> {
+    const auto respond = [&](raft_kind kind) -> message& {
+        message& response = send(from, kind, out, ballot_written());
+        // An empty node may have its term from another cluster. A leader hears of that term only under its own id.
+        if (last_index() == 0 && cluster_id_ != 0) response.cluster_id = m.cluster_id;
+        return response;
+    };
     switch (m.kind) {
         case raft_kind::heartbeat:
             // If this disk is new, the leader believes that only of a response to its latest heartbeats.
             if (last_index() == 0) {
-                message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
+                message& answer = respond(raft_kind::heartbeat_answer);
                 answer.index = max_index;
                 answer.number = m.number;
                 return {};
             }
             [[fallthrough]];
         case raft_kind::append:
-        case raft_kind::snapshot:
-            send(from, raft_kind::append_answer, out, ballot_written()).offset = m.index;
-            return {};
+        case raft_kind::snapshot: respond(raft_kind::append_answer).offset = m.index; return {};
         case raft_kind::pre_vote:
         case raft_kind::vote: (void)answer_vote(from, m, ballot_written(), out); return {};
         default: return refuse(raft_errc::outdated);

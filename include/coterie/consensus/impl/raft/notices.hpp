@@ -57,7 +57,7 @@ auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m,
         take_removal(*n, now, out);
         return {};
     }
-    if (!check_version(n->members.version)) return refuse(raft_errc::old_program);
+    if (!check_version(n->members.version)) return {};
     // A node that is stopping may come back with another version.
     if (n->kind == notice_kind::inquiry && !is_stopping())
         send_notice(from, make_notice(notice_kind::report, n->number), out);

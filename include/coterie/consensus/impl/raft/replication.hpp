@@ -352,8 +352,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         ++begin;
     const bool has_new = begin < end;
     if (has_new) {
-        if (!check_version(detail::machine_version_in(m.entries)))
-            return refuse(raft_errc::old_program);
+        if (!check_version(detail::machine_version_in(m.entries))) return {};
         const bool loses_members = members_from(begin) != nullptr;
         if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
