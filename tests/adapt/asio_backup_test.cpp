@@ -66,6 +66,7 @@ TEST_CASE("a handle saves a backup that only its owner may read", "[concurrent]"
     fs::create_symlink(target.path, link);
     CHECK(text_of_call(save(link)) ==
           "storage error: " + link + ": not a regular file (not applied)");
+    CHECK(text_of_call(save("")) == "storage error: the path is empty (not applied)");
     // These are more than a node may have in flight.
     for (int i = 0; i < 10; ++i)
         CHECK(text_of_call(save(target.path + ".missing/file")).starts_with("storage error"));
@@ -76,6 +77,22 @@ TEST_CASE("a handle saves a backup that only its owner may read", "[concurrent]"
     CHECK(fs::status(target.path).permissions() ==
           (fs::perms::owner_read | fs::perms::owner_write));
     CHECK(target.count_files() == 2);
+}
+
+TEST_CASE("a backup to a file waits for a leader", "[concurrent]") {
+    const bool can_elect = GENERATE(false, true);
+    const test::temporary_folder data;
+    const backup_folder target;
+    const auto node = adapt::host_thread::open(options_in(data)).value();
+    const tally_handle shared = node->add("tally", tally_node(can_elect)).value();
+    const std::chrono::seconds timeout = can_elect ? ample : std::chrono::seconds(1);
+    auto saving = shared.backup_to_file(target.path, timeout, asio::use_future);
+    node->start();
+    const auto saved = saving.get();
+    REQUIRE(saved.has_value() == can_elect);
+    CHECK(target.has_old_file() != can_elect);
+    if (!can_elect)
+        CHECK(text_of_call(saved) == "timed out: no leader has confirmed the backup (not applied)");
 }
 
 TEST_CASE("a backup to a file that ends at any step completes once, and leaves one whole file",

@@ -10,6 +10,8 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <chrono>
+#include <thread>
 
 #include <atomic>
 #include <cstdint>
@@ -57,14 +59,20 @@ public:
         return job_->is_decided.exchange(true) ? forgotten : never_sent;
     }
 
+    [[nodiscard]] std::string awaited() const {
+        return job_ != nullptr && job_->lacks_leader ? describe(no_leader) : "";
+    }
+
 private:
     struct job {
         std::atomic<std::uint64_t> number = 0;
+        std::atomic<bool> lacks_leader = false;
         // Whoever sets this first decides: the worker commits the file, or the caller gives it up.
         std::atomic<bool> is_decided = false;
         std::atomic<bool> is_done = false;
         std::optional<result> outcome;  // It belongs to the worker until `is_done`.
     };
+    static constexpr auto no_leader = consensus::backup_errc::no_leader;
     static constexpr auto storage = consensus::backup_errc::storage;
 
     void run() const {
@@ -77,11 +85,22 @@ private:
         job_->is_done = true;
     }
 
+    [[nodiscard]] auto fetch_first_part() const {
+        constexpr std::chrono::milliseconds retry_interval(50);
+        for (;;) {
+            auto part = shared_.backup(no_limit, asio::use_future).get();
+            job_->lacks_leader = !part.has_value() && part.error().cause == no_leader;
+            if (!job_->lacks_leader || job_->is_decided) return part;
+            std::this_thread::sleep_for(retry_interval);
+        }
+    }
+
     [[nodiscard]] result save() const {
+        if (path_.empty()) return not_applied(call_errc::failed, storage, "the path is empty");
         // The new file would take the place of a device or of a link, and not go through it.
         if (struct stat old = {}; ::lstat(path_.c_str(), &old) == 0 && !S_ISREG(old.st_mode))
             return not_applied(call_errc::failed, storage, path_ + ": not a regular file");
-        auto part = shared_.backup(no_limit, asio::use_future).get();
+        auto part = fetch_first_part();
         if (!part.has_value()) return unexpected(part.error());
         job_->number = part->number;
         posix_files files;
