@@ -209,8 +209,11 @@ TEST_CASE("a backup and forced members keep the version") {
     };
     back_up();
     CHECK(consensus::check_backup<old_counter>(source()).has_value());
+    // By docs/protocol-formats.md, the version follows the magic bytes.
+    CHECK(file[8] == std::byte{1});
     REQUIRE(c.raise("a").empty());
     back_up();
+    CHECK(file[8] == std::byte{2});
     CHECK(consensus::check_backup<new_counter>(source()).value().cluster_version == 1);
     const auto refused = consensus::check_backup<old_counter>(source());
     REQUIRE(!refused.has_value());
