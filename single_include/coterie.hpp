@@ -42713,7 +42713,8 @@ void record_log<Files>::mark_synced() {
 
 template <file_system Files>
 auto record_log<Files>::begin_segment() -> result<void> {
-    if (appending_ && synced_ < written_) {
+
+    if (appending_) {
         if (const auto done = files_.sync(path(segments_.back())); !done.has_value()) return done;
         synced_ = written_;
     }
@@ -42771,6 +42772,7 @@ auto record_log<Files>::copy_uncovered() -> result<void> {
     while (records->number() <= covered_)
         if (const auto skipped = records->next_whole(); !skipped.has_value())
             return unexpected(skipped.error());
+    if (records->offset() < old.size / 2) return {};
 
     detail::file_window<Files> file(files_.files(), path(old), old.size);
     const auto salt = detail::read_header(file, 'r', old.first);
@@ -42778,7 +42780,7 @@ auto record_log<Files>::copy_uncovered() -> result<void> {
     const auto size =
         files_.make(new_segment(), {.kind = 'r', .number = covered_ + 1, .salt = *salt});
     if (!size.has_value()) return unexpected(size.error());
-    segment fresh{.first = covered_ + 1, .size = *size};
+    segment fresh{.first = covered_ + 1, .size = *size, .is_inherited = true};
     constexpr std::uint64_t step = 1024 * 1024;
     for (std::uint64_t at = records->offset(); at < old.size; at += step) {
         const auto part = file.view(at, static_cast<std::size_t>(std::min(step, old.size - at)));
@@ -50219,7 +50221,8 @@ protected:
     state_store& operator=(state_store&&) noexcept = default;
 
     void fail(std::string why) const {
-        if (failures_++ == 0) failure_ = why.empty() ? "unknown error" : std::move(why);
+        if (failure_.empty()) failure_ = std::move(why);
+        if (!failure_.empty()) ++failures_;
     }
 
 private:
@@ -51702,6 +51705,7 @@ struct follower_status {
 
 struct member_version {
     std::string node;
+
     bool has_responded = false;
     std::uint32_t machine_version = 0;
     std::uint32_t cluster_version = 0;
@@ -53846,8 +53850,8 @@ struct raft_state {
     std::uint32_t machine_version_ = 0;
     std::uint32_t needed_version_ = 0;
     std::optional<raft_notice> removal_;
-    std::uint64_t timeouts_outside_ =
-        0;
+
+    std::uint64_t timeouts_outside_ = 0;
     std::uint64_t next_ticket_ = 0;
     std::uint64_t change_requests_ = 0;
     std::vector<std::pair<std::uint64_t, change_outcome>> outcomes_;
@@ -54582,7 +54586,7 @@ template <class Machine>
 
 struct version_gate {
     static void support(auto& raft, std::uint32_t version) { raft.machine_version_ = version; }
-    static bool check(auto& raft, std::uint32_t version) { return raft.check_version(version); }
+    static bool admits(auto& raft, std::uint32_t version) { return raft.check_version(version); }
     static void fail_reads(auto& raft, auto& out) { raft.fail_all_reads(out); }
     static bool is_too_old(const auto& raft) {
         return raft.needed_version_ > raft.machine_version_;
@@ -55479,6 +55483,9 @@ public:
 
     template <std::invocable<const Machine&> F>
     [[nodiscard]] result<detail::query_value<Machine, F>> query(F f) const {
+        static_assert(!std::is_void_v<detail::query_value<Machine, F>>,
+                      "a query returns what it has read");
+        if (stopped_by_) return unexpected(*stopped_by_);
         result<detail::query_value<Machine, F>> found(std::in_place, f(machine_));
         if (store_failures() > 0) return unexpected(raft_errc::storage_failed);
         return found;
@@ -56667,17 +56674,15 @@ auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m,
     if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
-    if (*peer == nobody && m.cluster_id == cluster_id_ && !is_from_leader(m))
-        tell_if_removed(from, now, out);
     const bool is_current = m.term >= term_;
     if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
             return refuse(good.error());
         if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
-
-    if (is_current || is_introduction(m) || last_index() == 0) learn_identity(*peer, m, now, out);
+    if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
+    if (is_vote_request(m) && m.cluster_id == cluster_id_) tell_if_removed(from, now, out);
     if (is_vote_request(m) && (*peer != nobody || is_hibernating_)) {
 
         const bool was_hibernating = is_hibernating_;
@@ -56762,20 +56767,24 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::take_outdated(const std::string& from, const message& m, output& out)
     -> result<void> {
+    const auto respond = [&](raft_kind kind) -> message& {
+        message& response = send(from, kind, out, ballot_written());
+
+        if (last_index() == 0 && cluster_id_ != 0) response.cluster_id = m.cluster_id;
+        return response;
+    };
     switch (m.kind) {
         case raft_kind::heartbeat:
 
             if (last_index() == 0) {
-                message& answer = send(from, raft_kind::heartbeat_answer, out, ballot_written());
+                message& answer = respond(raft_kind::heartbeat_answer);
                 answer.index = max_index;
                 answer.number = m.number;
                 return {};
             }
             [[fallthrough]];
         case raft_kind::append:
-        case raft_kind::snapshot:
-            send(from, raft_kind::append_answer, out, ballot_written()).offset = m.index;
-            return {};
+        case raft_kind::snapshot: respond(raft_kind::append_answer).offset = m.index; return {};
         case raft_kind::pre_vote:
         case raft_kind::vote: (void)answer_vote(from, m, ballot_written(), out); return {};
         default: return refuse(raft_errc::outdated);
@@ -56820,7 +56829,7 @@ auto basic_raft<C, E, M>::take_notice(const std::string& from, const message& m,
         take_removal(*n, now, out);
         return {};
     }
-    if (!check_version(n->members.version)) return refuse(raft_errc::old_program);
+    if (!check_version(n->members.version)) return {};
 
     if (n->kind == notice_kind::inquiry && !is_stopping())
         send_notice(from, make_notice(notice_kind::report, n->number), out);
@@ -57740,8 +57749,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
         ++begin;
     const bool has_new = begin < end;
     if (has_new) {
-        if (!check_version(detail::machine_version_in(m.entries)))
-            return refuse(raft_errc::old_program);
+        if (!check_version(detail::machine_version_in(m.entries))) return {};
         const bool loses_members = members_from(begin) != nullptr;
         if (begin < log_.next()) cut(begin);
         log_.append(m.entries, begin, end);
@@ -58597,7 +58605,7 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     -> expected<void, decode_error> {
 
-    if (!detail::version_gate::check(raft_, s.members.version)) {
+    if (!detail::version_gate::admits(raft_, s.members.version)) {
         raft_.restore(token, s);
         return {};
     }
@@ -58614,7 +58622,7 @@ auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
 template <replicable_machine S, class M>
 std::string basic_replicated<S, M>::explain_undecodable(reader& r) {
     (void)r.version(versioned_codec<record>::newest);
-    detail::version_gate::check(raft_, codec<record>::decode_machine_version(r));
+    detail::version_gate::admits(raft_, codec<record>::decode_machine_version(r));
     return detail::version_gate::problem(raft_);
 }
 
@@ -84109,6 +84117,7 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     log_ = s.log;
     members_ = s.members;
     saved_ = applied_ = commit_ = s.index;
+    saved_bytes_ = s.state.size();
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
 
@@ -84673,6 +84682,7 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
     }
     log_ = std::move(a.starts);
     saved_ = applied_ = commit_ = log_.base();
+    saved_bytes_ = a.bytes.size();
     is_length_told_ = false;
     ++snapshots_installed_;
     installed_token_ = ++last_token_;

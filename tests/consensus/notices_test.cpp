@@ -17,7 +17,6 @@
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/consensus/verify.hpp>
 #include <coterie/core/call_error.hpp>
-#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/sim/latency.hpp>
 

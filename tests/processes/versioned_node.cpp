@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <iostream>
 #include <string>
 #include <type_traits>
@@ -67,7 +68,7 @@ int run(coterie::adapt::host_thread& node, const std::string& name) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
     if (argc < 4) return 2;
     const std::string release = argv[1];
     const std::string name = argv[2];
@@ -75,4 +76,7 @@ int main(int argc, char** argv) {
         {.name = name, .listen = argv[3], .seeds = {argv + 4, argv + argc}, .directory = name});
     if (!node.has_value()) return 2;
     return release == "new" ? run<new_counter>(**node, name) : run<old_counter>(**node, name);
+} catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
+    return 1;
 }

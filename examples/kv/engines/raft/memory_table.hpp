@@ -108,7 +108,8 @@ template <>
 struct coterie::codec<kv::skipped_table> {
     static void encode(writer& w, kv::skipped_table /*none*/) { encode_to(w, kv::memory_table()); }
     static std::expected<kv::skipped_table, decode_error> decode(reader& r) {
-        (void)codec<kv::memory_table>::decode(r, false);
-        return r.result(kv::skipped_table());
+        const auto checked = codec<kv::memory_table>::decode(r, false);
+        if (!checked.has_value()) return std::unexpected(checked.error());
+        return kv::skipped_table();
     }
 };

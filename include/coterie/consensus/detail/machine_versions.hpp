@@ -37,7 +37,7 @@ template <class Machine>
 /// What `replicated` needs of its log.
 struct version_gate {
     static void support(auto& raft, std::uint32_t version) { raft.machine_version_ = version; }
-    static bool check(auto& raft, std::uint32_t version) { return raft.check_version(version); }
+    static bool admits(auto& raft, std::uint32_t version) { return raft.check_version(version); }
     static void fail_reads(auto& raft, auto& out) { raft.fail_all_reads(out); }
     static bool is_too_old(const auto& raft) {
         return raft.needed_version_ > raft.machine_version_;

@@ -294,8 +294,8 @@ struct raft_state {
     std::uint32_t machine_version_ = 0;
     std::uint32_t needed_version_ = 0;  // the highest one that this node has come across
     std::optional<raft_notice> removal_;
-    std::uint64_t timeouts_outside_ =
-        0;  // election timeouts in a configuration that lacks this node
+    // It counts the election timeouts in a configuration that lacks this node.
+    std::uint64_t timeouts_outside_ = 0;
     std::uint64_t next_ticket_ = 0;
     std::uint64_t change_requests_ = 0;
     std::vector<std::pair<std::uint64_t, change_outcome>> outcomes_;  // with their terms

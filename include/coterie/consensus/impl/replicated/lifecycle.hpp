@@ -125,7 +125,7 @@ template <replicable_machine S, class M>
 auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
     -> expected<void, decode_error> {
     // The state of a later version need not decode. `storage_problem` and `start` report the version instead.
-    if (!detail::version_gate::check(raft_, s.members.version)) {
+    if (!detail::version_gate::admits(raft_, s.members.version)) {
         raft_.restore(token, s);
         return {};
     }
@@ -142,7 +142,7 @@ auto basic_replicated<S, M>::try_restore(persist_token token, const snapshot& s)
 template <replicable_machine S, class M>
 std::string basic_replicated<S, M>::explain_undecodable(reader& r) {
     (void)r.version(versioned_codec<record>::newest);
-    detail::version_gate::check(raft_, codec<record>::decode_machine_version(r));
+    detail::version_gate::admits(raft_, codec<record>::decode_machine_version(r));
     return detail::version_gate::problem(raft_);
 }
 
