@@ -52150,6 +52150,9 @@ COTERIE_DETAIL_DECL bool change_call::is_in_effect(const configuration& members)
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
 template <class Machine>
+concept reads_store = requires(Machine& m) { m.store()->failed_accesses(); };
+
+template <class Machine>
 class submit_call : public coterie::detail::call_type<typename Machine::answer, raft_errc,
                                                       coterie::detail::call_effect::writes> {
 public:
@@ -55073,7 +55076,7 @@ public:
 
     COTERIE_DETAIL_DEPRECATED("A damaged row looks missing here. Use read(query, timeout, done).")
     void read(callback<void(read_result)> done)
-        requires requires(Machine& m) { m.store()->failed_accesses(); }
+        requires detail::reads_store<Machine>
     {
         read_pointer(std::move(done));
     }

@@ -64,7 +64,7 @@ public:
     /// The same for a `stored_machine`. The library cannot check what the callback reads from the store.
     COTERIE_DETAIL_DEPRECATED("A damaged row looks missing here. Use read(query, timeout, done).")
     void read(callback<void(read_result)> done)
-        requires requires(Machine& m) { m.store()->failed_accesses(); }
+        requires detail::reads_store<Machine>
     {
         read_pointer(std::move(done));
     }

@@ -17,6 +17,10 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
+/// It stands in for `stored_machine`, whose header includes this one.
+template <class Machine>
+concept reads_store = requires(Machine& m) { m.store()->failed_accesses(); };
+
 template <class Machine>
 class submit_call : public coterie::detail::call_type<typename Machine::answer, raft_errc,
                                                       coterie::detail::call_effect::writes> {
