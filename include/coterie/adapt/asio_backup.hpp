@@ -10,14 +10,14 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <chrono>
-#include <thread>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include <coterie/adapt/asio_handle.hpp>  // IWYU pragma: export
