@@ -25,6 +25,7 @@
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/consensus/simulated_state.hpp>
+#include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
@@ -72,6 +73,7 @@ struct tally {
     std::uint64_t old_programs = 0;
     std::uint64_t forwarded_changes = 0;
     std::uint64_t removals_learned = 0;
+    std::uint64_t cancelled_backups = 0;
 };
 
 inline sim::nemesis_profile draw_profile(trouble kind, rng& random) {
@@ -232,6 +234,8 @@ private:
                        .snapshot_after_bytes = 2'000};
         if (has_priorities_) options.raft.priority = draw_below(3);
         Machine::machine_version = first_version_ + (operators_.is_upgraded(node.name()) ? 1 : 0);
+        // A drawn downgrade rarely follows a raise, so any start may pick an old program by mistake.
+        if (version_ > 0 && draw_below(8) == 0) Machine::machine_version = version_ - 1;
         if (too_old_.erase(node.name()) > 0) Machine::machine_version = newest_version;
         auto added = node.add("ledger", replica(identity, options, open_machine(node.name())));
         if (!added.has_value()) {
@@ -345,6 +349,17 @@ private:
         hosted<replica>& ledger = ledger_on(*host_of(n.name()));
         ledger.backup(call_timeout, part_writer{&ledger, &backup_, done});
     }
+    /// A cancelled backup must give its place back, and leave the operator's own backup whole.
+    void abandon_backup(host& node) {
+        hosted<replica>& ledger = ledger_on(node);
+        const auto call = ledger.backup(call_timeout, [this](const auto& part) {
+            if (part.has_value()) return;
+            if (part.error().code == call_errc::cancelled) ++counts_->cancelled_backups;
+            if (part.error().cause == consensus::backup_errc::busy)
+                fail("cancelled backups have kept their places");
+        });
+        node.after(milliseconds(draw_below(4)), [&ledger, call] { ledger.cancel(call); });
+    }
     struct part_writer {
         hosted<replica>* ledger;
         std::vector<std::byte>* file;
@@ -408,6 +423,7 @@ private:
             operators_.for_each_host([this](host& node) {
                 if (uniform_below(random_, 8) == 0) check_ready(node);
                 if (kind_ == trouble::any && draw_below(64) == 0) raise_version(node);
+                if (kind_ == trouble::any && draw_below(16) == 0) abandon_backup(node);
                 if (draw_below(8) == 0) check_version(node);
             });
             world_.run_for(milliseconds(uniform_between(random_, 1, 400)));
@@ -499,7 +515,7 @@ private:
     trouble kind_;
     tally* counts_;
     rng random_;
-    rng mix_;  // for versions and priorities
+    rng mix_;  // for versions, priorities and abandoned backups
     bool has_priorities_ =
         (kind_ == trouble::any || kind_ == trouble::only_stops) && draw_below(2) == 0;
     std::uint32_t first_version_ = draw_below(2);  // An upgrade adds one.

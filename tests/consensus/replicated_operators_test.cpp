@@ -39,6 +39,7 @@ void check_trouble(trouble kind, std::uint64_t first, std::uint64_t seeds,
     CHECK(counts.old_programs >= seeds / 100);
     CHECK(counts.forwarded_changes > seeds / 10);
     CHECK(counts.removals_learned > seeds / 10);
+    CHECK(counts.cancelled_backups > seeds);
 }
 
 template <class Machine>
