@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <expected>
 #include <filesystem>
+#include <fstream>
 #include <iterator>
 #include <optional>
 #include <span>
@@ -202,6 +203,13 @@ struct node_fields {
     }
 };
 
+/// Returns the format in which to write a mark. A plain file stays plain, because scripts read its number.
+adapt::mark_format format_of(const std::string& path) {
+    const bool is_plain =
+        std::filesystem::is_regular_file(path) && std::ifstream(path).peek() != 'v';
+    return is_plain ? adapt::mark_format::plain : adapt::mark_format::checksummed;
+}
+
 template <class Layout>
 int mint_snowflakes(const mint_request& r) {
     node_fields<Layout> node;
@@ -235,7 +243,8 @@ int mint_snowflakes(const mint_request& r) {
         return complain(fmt::format("--mark {}: cannot be written: {}", r.mark, *why), bad_input);
     if (r.is_new_mark && !adapt::file_mark::create(r.mark).has_value())
         return complain(fmt::format("--mark {}: cannot be made", r.mark), 1);
-    id::snowflake_generator ids(Layout{}, lease, adapt::file_mark(r.mark), options);
+    id::snowflake_generator ids(Layout{}, lease, adapt::file_mark(r.mark, format_of(r.mark)),
+                                options);
     return print_from<snowflake>(r.count, ids);
 }
 

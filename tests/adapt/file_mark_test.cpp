@@ -18,8 +18,12 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <thread>
 
+#include <coterie/adapt/posix_files.hpp>
+#include <coterie/causality/hybrid_logical_clock.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/id/layouts.hpp>
 #include <coterie/id/lease.hpp>
@@ -69,33 +73,59 @@ TEST_CASE("a file keeps a mark") {
         CHECK(file_mark(path.string()).load() == t);
     }
     REQUIRE(mark.store(sys_milliseconds(1770076800000ms)).has_value());
-    CHECK(read(path) == "1770076800000\n");
+    CHECK(read(path).starts_with("v1 1770076800000 "));
     // Nothing is left beside it.
     CHECK(std::distance(fs::directory_iterator(dir.path()), {}) == 1);
 }
 
-TEST_CASE("a mark gains a checksum at its next store, and then no flipped bit changes it") {
+TEST_CASE("every flipped bit and every truncation of a default mark is refused") {
     const test::temporary_folder dir;
     const fs::path path = dir.path() / "mark";
-    const file_mark plain = file_mark::create(path.string()).value();
-    const file_mark mark(path.string(), adapt::mark_format::checksummed);
-    CHECK(mark.load() == sys_milliseconds::min());
-    for (const auto t : {sys_milliseconds(1770076800000ms), sys_milliseconds(0ms),
-                         sys_milliseconds::max(), sys_milliseconds::min()}) {
-        REQUIRE(mark.store(t).has_value());
-        CHECK(mark.load() == t);
-        CHECK(plain.load() == t);
+    REQUIRE(file_mark::create(path.string()).has_value());
+    const file_mark mark(path.string());
+    const auto check_damage = [&] {
         const std::string whole = read(path);
         for (std::size_t bit = 0; bit < 8 * whole.size(); ++bit) {
+            // One of these turns the "v" into a "6", with which a plain mark may begin.
             std::string flipped = whole;
             flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << (bit % 8)));
             write(path, flipped);
             CHECK(mark.load() == coterie::unexpected(mark_errc::load_failed));
         }
+        for (std::size_t size = 0; size < whole.size(); ++size) {
+            write(path, whole.substr(0, size));
+            CHECK(mark.load() == coterie::unexpected(mark_errc::load_failed));
+        }
+    };
+    check_damage();
+    for (const auto t : {sys_milliseconds(1770076800000ms), sys_milliseconds(0ms),
+                         sys_milliseconds::max(), sys_milliseconds::min()}) {
+        REQUIRE(mark.store(t).has_value());
+        CHECK(mark.load() == t);
+        check_damage();
     }
+}
+
+TEST_CASE("a plain mark loads, and gains a checksum at its next store") {
+    const test::temporary_folder dir;
+    const fs::path path = dir.path() / "mark";
+    write(path, "5\n");
+    const file_mark mark(path.string());
+    CHECK(mark.load() == sys_milliseconds(5ms));
+    CHECK(read(path) == "5\n");
     // 0xE3069283 is the published check value of CRC-32C, for these nine digits.
     REQUIRE(mark.store(sys_milliseconds(123456789ms)).has_value());
     CHECK(read(path) == "v1 123456789 " + std::to_string(0xE306'9283) + "\n");
+}
+
+TEST_CASE("the plain format is the number alone, and converts a mark for a rollback") {
+    const test::temporary_folder dir;
+    const fs::path path = dir.path() / "mark";
+    const file_mark plain = file_mark::create(path.string(), adapt::mark_format::plain).value();
+    CHECK(read(path) == "-9223372036854775808\n");
+    REQUIRE(file_mark(path.string()).store(sys_milliseconds(1770076800000ms)).has_value());
+    REQUIRE(plain.store(plain.load().value()).has_value());
+    CHECK(read(path) == "1770076800000\n");
 }
 
 TEST_CASE("a file that holds anything else than a mark is no mark") {
@@ -259,16 +289,16 @@ TEST_CASE("links among the folders of a mark are followed") {
     fs::create_directory_symlink("volume", dir.path() / "link");
     const file_mark mark = file_mark::create((dir.path() / "link" / "mark").string()).value();
     REQUIRE(mark.store(sys_milliseconds(5ms)).has_value());
-    CHECK(read(dir.path() / "volume" / "mark") == "5\n");
+    CHECK(read(dir.path() / "volume" / "mark").starts_with("v1 5 "));
     CHECK(fs::is_symlink(dir.path() / "link"));
 }
 
 TEST_CASE("what a crash left beside a mark is replaced, unless it is no file") {
     const test::temporary_folder dir;
     const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
-    write(dir.path() / "mark.new", "17700");
+    write(dir.path() / "mark.new", "v1 1770076800000 12345678");
     REQUIRE(mark.store(sys_milliseconds(5ms)).has_value());
-    CHECK(read(dir.path() / "mark") == "5\n");
+    CHECK(mark.load() == sys_milliseconds(5ms));
     CHECK_FALSE(fs::exists(dir.path() / "mark.new"));
     write(dir.path() / "other", "dear");
     fs::create_symlink("other", dir.path() / "mark.new");
@@ -321,7 +351,7 @@ TEST_CASE("a mark in the working directory needs no slash") {
         test::write_all(descriptor, works ? "y" : "n", 1);
     });
     CHECK(child.output == "y");
-    CHECK(read(dir.path() / "mark") == "7\n");
+    CHECK(read(dir.path() / "mark").starts_with("v1 7 "));
 }
 
 TEST_CASE("a generator that is restarted on a clock that went back begins beyond its file") {
@@ -343,4 +373,66 @@ TEST_CASE("a generator that is restarted on a clock that went back begins beyond
     clock.set(day);
     generator ids(id::static_lease(3), {.mark_ahead = 100ms}, clock, file_mark(path));
     CHECK(ids.next().value().value() > last);
+}
+
+TEST_CASE("generators that share a file never lower its mark") {
+    const test::temporary_folder dir;
+    const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
+    constexpr std::chrono::sys_days day{std::chrono::year{2026} / 2 / 3};
+    manual_clock ahead(day + 5s);
+    manual_clock behind(day);
+    using generator = id::snowflake_generator<id::layouts::discord, manual_clock&, id::static_lease,
+                                              file_mark, test::no_sleeper>;
+    generator first(id::static_lease(3), {}, ahead, mark);
+    generator second(id::static_lease(4), {}, behind, mark);
+    causality::hybrid_logical_clock<manual_clock&, file_mark> owned({}, behind, mark);
+    causality::atomic_hybrid_logical_clock<manual_clock&, const file_mark&> shared({}, behind,
+                                                                                   mark);
+
+    const auto last = first.next().value();
+    REQUIRE(second.next().has_value());
+    CHECK(mark.load().value() > last.timestamp());
+    REQUIRE(owned.now().has_value());
+    CHECK(mark.load().value() > last.timestamp());
+    REQUIRE(shared.now().has_value());
+    CHECK(mark.load().value() > last.timestamp());
+    CHECK(generator(id::static_lease(3), {}, ahead, mark).next().value() > last);
+}
+
+TEST_CASE("writers of one file never see its mark fall", "[concurrent]") {
+    const test::temporary_folder dir;
+    const file_mark mark = file_mark::create((dir.path() / "mark").string()).value();
+    // A host holds this lock while a mark in its directory is written.
+    adapt::posix_files host_files;
+    REQUIRE(host_files.take_directory(dir.path().string()).has_value());
+    const auto raise_from = [&mark](std::chrono::milliseconds first, int& failures) {
+        for (auto time = first; time < first + 30ms; ++time) {
+            const sys_milliseconds wanted(time);
+            const bool is_stored = mark.store_at_least(wanted).has_value();
+            if (!is_stored || mark.load().value_or(sys_milliseconds::min()) < wanted) ++failures;
+        }
+    };
+    int failures_ahead = 0;
+    int failures_behind = 0;
+    std::thread ahead([&] { raise_from(1000ms, failures_ahead); });
+    raise_from(0ms, failures_behind);
+    ahead.join();
+    CHECK(failures_ahead == 0);
+    CHECK(failures_behind == 0);
+    CHECK(mark.load() == sys_milliseconds(1029ms));
+}
+
+TEST_CASE("a generator calls the store of a class that derives from file_mark") {
+    struct counted_mark : file_mark {
+        coterie::expected<void, mark_errc> store(sys_milliseconds t) {
+            ++stores;
+            return file_mark::store(t);
+        }
+        int stores = 0;
+    };
+    const test::temporary_folder dir;
+    counted_mark mark{file_mark::create((dir.path() / "mark").string()).value()};
+    id::snowflake_generator ids(id::layouts::discord{}, id::static_lease(3), mark);
+    REQUIRE(ids.next().has_value());
+    CHECK(mark.stores == 1);
 }

@@ -249,9 +249,9 @@ private:
 /// A `file_mark` opens its file for each call, so there is only one time for a flip.
 class mark_flips {
 public:
-    explicit mark_flips(adapt::mark_format format) : mark_(folder_.path() / "mark", format) {
-        REQUIRE(adapt::file_mark::create(mark_.path()).has_value());
-    }
+    mark_flips() : mark_(adapt::file_mark::create(folder_.path() / "mark").value()) {}
+    explicit mark_flips(adapt::mark_format format)
+        : mark_(adapt::file_mark::create(folder_.path() / "mark", format).value()) {}
 
     flip_result run() {
         // Storing takes two real syncs.
@@ -336,8 +336,7 @@ void check_flips(int flips) {
         INFO(name);
         CHECK((reported == 0) == kind.is_redundant);
     }
-    CHECK(check("mark", count_flips<mark_flips>(flips, examples, adapt::mark_format::checksummed)) >
-          0);
+    CHECK(check("mark", count_flips<mark_flips>(flips, examples)) > 0);
 }
 
 }  // namespace

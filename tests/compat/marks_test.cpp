@@ -21,10 +21,10 @@ using namespace coterie;
 using namespace coterie::test::stored;
 using test::library::content_of;
 
-TEST_CASE("the high-water marks of each release load, and are stored as the same bytes") {
+TEST_CASE("the plain marks of each release load, and are stored as the same bytes") {
     const sys_milliseconds stored(std::chrono::milliseconds(1'770'076'800'123));
     const test::temporary_folder folder;
-    const auto mark = adapt::file_mark::create(folder.path() / "mark");
+    const auto mark = adapt::file_mark::create(folder.path() / "mark", adapt::mark_format::plain);
     REQUIRE(mark.has_value());
     for (const auto& release : releases_with_values) {
         // 6e15778 made the file only with the first store.
@@ -44,7 +44,7 @@ TEST_CASE("the high-water marks of each release load, and are stored as the same
 TEST_CASE("the checksummed mark of each release loads, and is stored as the same bytes") {
     const sys_milliseconds stored(std::chrono::milliseconds(1'770'076'800'123));
     const test::temporary_folder folder;
-    const adapt::file_mark mark(folder.path() / "mark", adapt::mark_format::checksummed);
+    const adapt::file_mark mark(folder.path() / "mark");
     REQUIRE(adapt::file_mark::create(mark.path()).has_value());
     REQUIRE(mark.store(stored).has_value());
     for (const auto& file : test::library::since_0_3("files/checksummed.mark")) {

@@ -12,16 +12,16 @@
 // If the mark is missing, that is an error, and there are no ids. Otherwise a volume that is not mounted yet would look
 // like a worker that has never made any. So only `create` makes a file, and `store` replaces one.
 //
-// The file is one line, the mark in milliseconds since 1970. A new mark is written beside it, synced and renamed over
-// it, so that a crash leaves the old one or the new one. For POSIX systems.
-//
-// A flipped bit can turn one digit of that line into another. `mark_format::checksummed` makes that an error.
+// The file is one line: the mark in milliseconds since 1970, with a checksum. A new mark is written beside it, synced
+// and renamed over it, so that a crash leaves the old one or the new one. For POSIX systems.
 
 #include <fcntl.h>
 #include <stdio.h>  // renameat
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <charconv>
 #include <chrono>
 #include <cstddef>
@@ -38,26 +38,27 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
+#include <coterie/core/sleeper.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// The format in which a `file_mark` writes. It reads both.
 enum class mark_format : std::uint8_t {
-    plain,        ///< the number alone, which scripts and all releases can read
-    checksummed,  ///< with a version and a CRC-32C; 0.2.0 and earlier releases refuse it
+    plain,        ///< the number alone, for scripts and all releases; a flipped bit can change it
+    checksummed,  ///< the default, with a version and a CRC-32C; 0.2.0 and earlier releases refuse it
 };
 
 /// Keeps the high-water mark of one worker id in one file.
 ///
 /// The path must name a regular file. A symbolic link in its place is refused; links among its directories are
-/// followed. Two generators must not share a file, in one process or in two; this is not checked.
+/// followed. Generators that share a file never lower its mark, if the file system has locks.
 ///
 /// Errors: load_failed if there is no such file, or it cannot be read, or it holds no mark; store_failed if the file is
-/// gone, or the new one cannot be written, synced or renamed. Complexity: a store writes and syncs a file of 14 bytes
+/// gone, or the new one cannot be written, synced or renamed. Complexity: a store writes and syncs a file of one line
 /// and its directory, which takes milliseconds on most disks. Thread safety: none.
 class file_mark {
 public:
-    /// Names a file that exists. Does not open it yet.
+    /// Names a file that exists. Does not open it yet. A plain file gets its checksum at the next `store`.
     explicit file_mark(std::string path) : path_(std::move(path)) {}
     /// The same. The file gets this format at the next `store`.
     file_mark(std::string path, mark_format format) : path_(std::move(path)), format_(format) {}
@@ -65,20 +66,34 @@ public:
     /// Creates the file of a new worker id, and returns when it is on disk. `load` then returns the minimum.
     ///
     /// Errors: exists if there is something of that name; store_failed if it cannot be written or synced.
-    [[nodiscard]] static expected<file_mark, mark_errc> create(std::string path);
+    [[nodiscard]] static expected<file_mark, mark_errc> create(std::string path) {
+        return create(std::move(path), mark_format::checksummed);
+    }
+    /// Creates the file in this format, which the result keeps.
+    [[nodiscard]] static expected<file_mark, mark_errc> create(std::string path,
+                                                               mark_format format);
 
     /// Returns the stored mark, or the minimum if nothing was stored since `create`.
     [[nodiscard]] expected<sys_milliseconds, mark_errc> load() const;
 
     /// Stores a mark. Returns when it is on disk.
-    [[nodiscard]] expected<void, mark_errc> store(sys_milliseconds t) const;
+    [[nodiscard]] expected<void, mark_errc> store(sys_milliseconds t) const {
+        return replace(t, false);
+    }
+
+    /// Stores a mark, but keeps a later one that another writer has stored. Generators call this function.
+    [[nodiscard]] expected<void, mark_errc> store_at_least(sys_milliseconds t) const {
+        return replace(t, true);
+    }
 
     /// Returns the path of the file.
     [[nodiscard]] const std::string& path() const noexcept { return path_; }
 
 private:
+    [[nodiscard]] expected<void, mark_errc> replace(sys_milliseconds t, bool keeps_later) const;
+
     std::string path_;
-    mark_format format_ = mark_format::plain;
+    mark_format format_ = mark_format::checksummed;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -109,6 +124,22 @@ public:
         return false;
     }
 
+    /// Creates or opens a file, and locks it while the result lives. Returns no open file if that fails, or if other
+    /// writers keep the lock for about ten seconds. On a file system without locks, it only opens the file.
+    [[nodiscard]] descriptor lock(const std::string& name) const {
+        constexpr int most_attempts = 10'000;
+        for (int attempt = 0; attempt < most_attempts; ++attempt) {
+            descriptor file = open(name, O_WRONLY | O_CREAT);
+            if (!file.is_open()) break;
+            const bool is_locked = ::flock(file.get(), LOCK_EX | LOCK_NB) == 0;
+            if (!is_locked && errno != EWOULDBLOCK) return file;
+            // The previous holder may have renamed the file since it was opened here.
+            if (is_locked && has_name(file, name)) return file;
+            blocking_sleeper().sleep_for(std::chrono::milliseconds(1));
+        }
+        return descriptor(-1);
+    }
+
     /// Whether there is a regular file of the name; a link is none.
     [[nodiscard]] bool holds(const std::string& name) const noexcept {
         return S_ISREG(mode_of(name).value_or(0));
@@ -131,6 +162,14 @@ public:
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 private:
+    [[nodiscard]] bool has_name(const descriptor& file, const std::string& name) const noexcept {
+        struct stat opened = {};
+        struct stat named = {};
+        return ::fstat(file.get(), &opened) == 0 &&
+               ::fstatat(directory_.get(), name.c_str(), &named, AT_SYMLINK_NOFOLLOW) == 0 &&
+               opened.st_ino == named.st_ino;
+    }
+
     /// What has the name, as stat() says; a link is not followed.
     [[nodiscard]] std::optional<mode_t> mode_of(const std::string& name) const noexcept {
         struct stat found = {};
@@ -152,7 +191,7 @@ private:
 inline constexpr std::string_view checksummed_mark_prefix = "v1 ";
 
 /// The text of a mark.
-inline std::string mark_text(sys_milliseconds t, mark_format format = mark_format::plain) {
+inline std::string mark_text(sys_milliseconds t, mark_format format) {
     const std::string number = std::to_string(t.time_since_epoch().count());
     if (format == mark_format::plain) return number + '\n';
     const std::uint32_t sum = crc32c(std::as_bytes(std::span(number)));
@@ -161,16 +200,16 @@ inline std::string mark_text(sys_milliseconds t, mark_format format = mark_forma
 
 }  // namespace detail
 
-inline expected<file_mark, mark_errc> file_mark::create(std::string path) {
+inline expected<file_mark, mark_errc> file_mark::create(std::string path, mark_format format) {
     const detail::place at(path);
-    if (!at.write(at.name(), detail::mark_text(sys_milliseconds::min()), O_EXCL)) {
+    if (!at.write(at.name(), detail::mark_text(sys_milliseconds::min(), format), O_EXCL)) {
         return unexpected(at.is_taken(at.name()) ? mark_errc::exists : mark_errc::store_failed);
     }
     if (!at.sync()) {
         at.remove(at.name());
         return unexpected(mark_errc::store_failed);
     }
-    return file_mark(std::move(path));
+    return file_mark(std::move(path), format);
 }
 
 inline expected<sys_milliseconds, mark_errc> file_mark::load() const {
@@ -195,10 +234,18 @@ inline expected<sys_milliseconds, mark_errc> file_mark::load() const {
     return mark;
 }
 
-inline expected<void, mark_errc> file_mark::store(sys_milliseconds t) const {
+inline expected<void, mark_errc> file_mark::replace(sys_milliseconds t, bool keeps_later) const {
     const detail::place at(path_);
     const std::string beside = at.name() + ".new";
-    if (!at.holds(at.name()) || !at.write(beside, detail::mark_text(t, format_), O_TRUNC)) {
+    if (!at.holds(at.name())) return unexpected(mark_errc::store_failed);
+    // The lock is on the new file, because the mark is replaced, and a host may hold the lock of the directory.
+    const detail::descriptor locked = at.lock(beside);
+    if (!locked.is_open()) return unexpected(mark_errc::store_failed);
+    if (keeps_later) {
+        const auto stored = load();
+        if (stored.has_value() && *stored > t) t = *stored;
+    }
+    if (!at.write(beside, detail::mark_text(t, format_), O_TRUNC)) {
         return unexpected(mark_errc::store_failed);
     }
     if (!at.rename(beside, at.name())) {

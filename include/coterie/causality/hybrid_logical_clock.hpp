@@ -137,7 +137,8 @@ private:
     constexpr bool cover(std::uint64_t physical) {
         if (!rules_.is_far_from(physical, marked_)) {
             const std::uint64_t target = rules_.target_of(physical);
-            if (mark_.store(rules_.time_of(target)).has_value()) marked_ = target;
+            if (coterie::detail::raise_mark(mark_, rules_.time_of(target)).has_value())
+                marked_ = target;
         }
         return rules_.is_covered(physical, marked_);
     }
@@ -311,7 +312,7 @@ expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::c
     }
     if (!is_far()) {
         const std::uint64_t target = rules_.target_of(physical);
-        if (mark_.store(rules_.time_of(target)).has_value()) {
+        if (coterie::detail::raise_mark(mark_, rules_.time_of(target)).has_value()) {
             marked_.store(target, std::memory_order_release);
         }
     }

@@ -40,7 +40,7 @@ enum class mark_errc : std::uint8_t {
 ///
 /// `load` returns the time that was stored last, or the minimum if it is known that there was none. A missing mark
 /// must be load_failed: with the minimum, ids would repeat. `store` returns when the time is durable.
-/// A generator calls it from one thread at a time.
+/// A generator calls it from one thread at a time. Generators must not share one storage, unless it is a file_mark.
 template <class M>
 concept high_water_mark = requires(std::remove_reference_t<M>& mark, sys_milliseconds t) {
     { mark.load() } -> std::same_as<expected<sys_milliseconds, mark_errc>>;
@@ -83,5 +83,27 @@ private:
     sys_milliseconds t_ = sys_milliseconds::min();
     std::uint64_t stores_ = 0;
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+namespace detail {
+
+/// An inherited `store_at_least` does not count, because it would bypass the `store` of the derived class.
+template <class M>
+concept declares_store_at_least =
+    std::same_as<decltype(&M::store_at_least),
+                 expected<void, mark_errc> (M::*)(sys_milliseconds) const>;
+
+/// Stores the next mark of a generator. Where the storage can, it keeps the later mark of another generator.
+template <class Mark>
+constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
+    if constexpr (declares_store_at_least<std::remove_cv_t<Mark>>) {
+        return mark.store_at_least(t);
+    } else {
+        return mark.store(t);
+    }
+}
+
+}  // namespace detail
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

@@ -304,16 +304,19 @@ void write_rows(std::ofstream& out, const char* type, sampler& random) {
     }
 }
 
-/// Stores a mark. 6e15778 made the file with the first store, and later releases make it with `create`.
+/// Stores a plain mark. 6e15778 made the file with the first store, and later releases make it with `create`.
 template <class Mark>
 bool write_marks(const std::filesystem::path& folder) {
-    if constexpr (requires { Mark::create(""); }) {
+    const sys_milliseconds time(std::chrono::milliseconds(1'770'076'800'123));
+    // Since the checksum is the default, `create` takes a format. The value zero is the plain one.
+    if constexpr (requires { Mark::create("", {}); }) {
+        const auto stored = Mark::create(folder / "stored.mark", {});
+        return Mark::create(folder / "created.mark", {}) && stored && stored->store(time);
+    } else if constexpr (requires { Mark::create(""); }) {
         if (!Mark::create(folder / "created.mark") || !Mark::create(folder / "stored.mark"))
             return false;
     }
-    return Mark(folder / "stored.mark")
-        .store(sys_milliseconds(std::chrono::milliseconds(1'770'076'800'123)))
-        .has_value();
+    return Mark(folder / "stored.mark").store(time).has_value();
 }
 
 }  // namespace
