@@ -23,6 +23,10 @@ struct orders : id::layouts::discord {
     static inline id::configured_epoch epoch;
 };
 
+struct moved_orders : id::layouts::discord {
+    static inline id::configured_epoch epoch;
+};
+
 constexpr sys_milliseconds year_2015(milliseconds(1'420'070'400'000));
 
 }  // namespace
@@ -55,4 +59,15 @@ TEST_CASE("a configured epoch is set once, before its use") {
     CHECK(read() == year_2015);
     const auto change = [&] { epoch.set(year_2015 + milliseconds(1)).value(); };
     CHECK(test::has_substring(test::broken_precondition(change), "never changes"));
+}
+
+// This pins a documented limit: an id does not hold its epoch.
+TEST_CASE("a later epoch repeats the ids of an earlier one") {
+    REQUIRE(moved_orders::epoch.set(year_2015 + milliseconds(500)).has_value());
+    const sys_milliseconds first_run = year_2015 + milliseconds(1000);
+    id::snowflake_generator before(test_environment(1, first_run), id::layouts::discord(),
+                                   id::static_lease(3));
+    id::snowflake_generator after(test_environment(1, first_run + milliseconds(500)),
+                                  moved_orders(), id::static_lease(3));
+    CHECK(before.next().value().value() == after.next().value().value());
 }

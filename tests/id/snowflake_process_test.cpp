@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <ratio>
 #include <set>
+#include <string>
 #include <string_view>
 #include <thread>
 #include <type_traits>
@@ -50,6 +51,23 @@ struct century {
     static constexpr std::array fields{id::field::timestamp(8), id::field::node("worker", NodeBits),
                                        id::field::sequence(16)};
 };
+
+/// A layout whose unit of time lasts for many starts of a process.
+struct twentieths : id::layouts::sonyflake_v2 {
+    using unit = std::chrono::duration<std::int64_t, std::ratio<1, 20>>;
+};
+
+/// Returns the first id of worker 3 in a new process, as text.
+template <class Generator>
+std::string first_id_in_child() {
+    const auto child = test::in_child([](int descriptor) {
+        const auto made = Generator(static_lease(3)).try_next();
+        const std::string text = made.has_value() ? made->to_string() : "";
+        test::write_all(descriptor, text.data(), text.size());
+    });
+    REQUIRE_FALSE(child.output.empty());
+    return child.output;
+}
 
 template <int Case>
 struct twitter_of : id::layouts::twitter {};
@@ -154,6 +172,24 @@ TEST_CASE("a new generator in a child process goes on after the ids from before 
                         1);
     });
     CHECK(child.output == "y");
+}
+
+TEST_CASE("a process that restarts within one time unit repeats no id, also without a mark") {
+    // A child inherits the state of a parent that has had a generator of this layout.
+    REQUIRE(snowflake_generator<twentieths>(static_lease(4)).try_next().has_value());
+    std::set<std::string> made;
+    for (int start = 0; start < 3; ++start) {
+        made.insert(first_id_in_child<snowflake_generator<twentieths>>());
+        made.insert(first_id_in_child<snowflake_generator<twentieths, coarse_clock>>());
+    }
+    CHECK(made.size() == 6);
+}
+
+// This pins a documented limit: neither process can see the other.
+TEST_CASE("a parent and a child that take the same worker id after the fork repeat ids") {
+    using generator = snowflake_generator<century<6>>;
+    const std::string of_child = first_id_in_child<generator>();
+    CHECK(generator(static_lease(3)).next().value().to_string() == of_child);
 }
 
 TEST_CASE("generators on an injected clock are independent of all others") {

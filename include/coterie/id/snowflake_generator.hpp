@@ -144,6 +144,8 @@ private:
 /// worker id is the same, if id_type::is_monotonic.
 /// On system_clock, coarse_clock and std::chrono::system_clock, the generators of one layout and worker id in a process
 /// share one sequence, whether they live together or one after another. On any other clock each has its own.
+/// On those three clocks and without a mark, the first generator of a layout in a process blocks for one unit of time
+/// when it is constructed or adopts a lease. It does not if that takes longer than options.clock.max_wait.
 ///
 /// Errors: clock_regressed, sequence_exhausted (the policy in the options decides about both); before_epoch,
 /// time_exhausted; lease_expired; forked; node_too_large if the worker id does not fit the layout; mark_failed,
@@ -288,6 +290,19 @@ private:
             return *next_;
         else
             return next_;
+    }
+
+    /// Waits, once in each process, until the unit of time has ended in which an earlier process may have made ids.
+    ///
+    /// The wait is not left to the first id, because `try_next` would then fail on a new generator.
+    void outwait_earlier_process() noexcept {
+        // On a coarse clock the earlier process may have been a tick ahead, and this one may be a tick behind.
+        const auto ticks = 2 * static_cast<std::uint64_t>(clock_.lag_ms());
+        const std::chrono::nanoseconds wait = detail::saturated(unit_ms + ticks, 1'000'000);
+        std::atomic<long>& waited = detail::process_that_waited<Layout>;
+        if (wait > options_.clock.max_wait || waited.load() == process_) return;
+        blocking_sleeper().sleep_for(wait);
+        waited.store(process_);
     }
 
     /// Some such numbers in a row.
@@ -496,6 +511,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
         resumed_ = unit;
     }
     if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
+    if constexpr (detail::machine_clock<Clock> &&
+                  std::is_same_v<std::remove_cvref_t<Mark>, no_mark>)
+        outwait_earlier_process();
     opened_.store(no_unit, std::memory_order_relaxed);
     marked_.store(unit, std::memory_order_relaxed);
     marking_.release();
@@ -619,8 +637,8 @@ expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper
     bool is_covered = lasts();
     if (!is_covered) {
         const std::uint64_t target = unit + 1 + ahead;
-        const bool is_stored =
-            mark_.store(sys_milliseconds(std::chrono::milliseconds(begin_of(target)))).has_value();
+        const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
+        const bool is_stored = coterie::detail::raise_mark(mark_, mark).has_value();
         if (is_stored) marked_.store(target, std::memory_order_release);
         is_covered = unit < marked_.load(std::memory_order_relaxed);
     }

@@ -35,6 +35,10 @@ template <class Clock, class C = std::remove_cvref_t<Clock>>
 concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
                         std::is_same_v<C, std::chrono::system_clock>;
 
+/// The process that has waited for a new unit of this layout. A child of fork() has another id, so it waits too.
+template <class Layout>
+inline constinit std::atomic<long> process_that_waited{-1};
+
 /// A number that stands for a layout in every shared object, also where its type is hidden.
 template <class Layout>
 consteval std::uint64_t layout_number() {
