@@ -15,8 +15,10 @@
 #include <coterie/core/host.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
+#include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/hedging_policy.hpp>
+#include <coterie/retry/idempotency_table.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/watched_breaker.hpp>
 #include <coterie/sim/host.hpp>
@@ -158,6 +160,24 @@ TEST_CASE("metrics have the counters of retries, also of a derived observer") {
     CHECK(has_sample(text, R"(retry_backoff_seconds_total{name="pay"} 1.00005)"));
 }
 
+TEST_CASE("metrics count early evictions and reruns") {
+    retry::dedup_window<int> window({.capacity = 2});
+    retry::idempotency_table<int, int> table({.capacity = 3});
+    for (int key = 0; key < 7; ++key) {
+        REQUIRE(window.insert(key, scraped_at));
+        REQUIRE(table.complete(key, table.begin(key, 0, scraped_at).token, 0, scraped_at));
+    }
+    REQUIRE(!table.begin(7, 0, scraped_at).is_rerun);
+    REQUIRE(table.begin(7, 0, scraped_at + minutes(1)).is_rerun);
+    const std::string text = adapt::prometheus_text(named("events", window), named("pay", table));
+    CHECK(has_sample(text, R"(dedup_entries{name="events"} 2)"));
+    CHECK(has_sample(text, R"(dedup_early_evictions_total{name="events"} 5)"));
+    CHECK(has_sample(text, R"(idempotency_entries{name="pay"} 3)"));
+    CHECK(has_sample(text, R"(idempotency_early_evictions_total{name="pay"} 5)"));
+    CHECK(has_sample(text, R"(idempotency_reruns_total{name="pay"} 1)"));
+    CHECK(text.contains("# TYPE coterie_dedup_early_evictions_total counter\n"));
+}
+
 TEST_CASE("a name stays text, and sources with the same name all appear") {
     const retry::quota_budget first({.tokens = 1});
     const retry::quota_budget second({.tokens = 2});
@@ -222,5 +242,8 @@ TEST_CASE("promtool accepts the metrics of breakers, budgets and retries", "[ext
     lone_host run;
     scrape.add(run.node(), run.node());
     s.add_to(scrape, "007");
+    const retry::dedup_window<int> window;
+    const retry::idempotency_table<int, int> table;
+    scrape.add(named("007", window), named("007", table));
     CHECK(test::promtool_check(scrape.text()) == "ok\n");
 }

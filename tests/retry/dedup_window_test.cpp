@@ -50,6 +50,22 @@ TEST_CASE("where there is no room the oldest goes, and that is told") {
     CHECK(seen.forgotten_until() == start + 2s);
 }
 
+TEST_CASE("a default window counts each key that it evicts early, and none that expires") {
+    dedup_window<int> seen;
+    int accepted = 0;
+    for (int key = 0; key < 100'002; ++key) accepted += seen.insert(key, start) ? 1 : 0;
+    CHECK(accepted == 100'002);
+    CHECK(!seen.insert(2, start));
+    CHECK(seen.early_evictions() == 2);
+    CHECK(seen.insert(0, start));  // This duplicate passes.
+    CHECK(seen.early_evictions() == 3);
+
+    const dedup_window<int> smaller({.capacity = 10}, seen.snapshot(start), start);
+    CHECK(smaller.early_evictions() == 99'990);
+    CHECK(seen.insert(5, start + 24h));
+    CHECK(seen.early_evictions() == 3);
+}
+
 TEST_CASE("a clock that steps back forgets nothing early") {
     dedup_window<int> seen({.remember_for = 10s, .capacity = 100});
     CHECK(seen.insert(1, start));

@@ -95,6 +95,49 @@ TEST_CASE("when a lease is over another takes the call, and the first is fenced"
     CHECK(*t.begin("a", parameters, start + 12s).result == 2);
 }
 
+TEST_CASE("a call that outlasts the default lease runs again, and both runs are told") {
+    table t;
+    const auto first = t.begin("a", parameters, start);
+    CHECK(!first.is_rerun);
+    CHECK(t.begin("a", parameters, start + 29s).verdict == claim_verdict::wait);
+    const auto second = t.begin("a", parameters, start + 30s);
+    CHECK(second.verdict == claim_verdict::run);
+    CHECK(second.is_rerun);
+    CHECK(t.complete("a", first.token, 1, start + 31s) == fenced());
+
+    // A call that was given up has left nothing behind.
+    REQUIRE(t.abandon("b", t.begin("b", parameters, start + 32s).token).has_value());
+    CHECK(!t.begin("b", parameters, start + 33s).is_rerun);
+    CHECK(t.reruns() == 1);
+}
+
+TEST_CASE("a table counts the calls that it evicts early, if they may have run") {
+    table t(small);
+    REQUIRE(t.abandon("given up", t.begin("given up", parameters, start).token).has_value());
+    for (const char* const key : {"a", "b", "c"}) run(t, key, 1, start + 1s);
+    CHECK(t.early_evictions() == 0);
+    CHECK(t.begin("hung", parameters, start + 2s).verdict == claim_verdict::run);
+    CHECK(t.early_evictions() == 1);
+    // The duplicate of the evicted call runs again, in the place of the call whose lease is over.
+    run(t, "a", 2, start + 20s);
+    CHECK(t.early_evictions() == 2);
+    for (const char* const key : {"d", "e", "f"}) run(t, key, 1, start + 200s);
+    CHECK(t.early_evictions() == 2);
+}
+
+// This pins documented limits: the table knows only the times that it is given.
+TEST_CASE("a call runs again after a step forward, if it has no time of issue or a later one") {
+    const steady_time stepped = start + 25h;
+    table t;
+    run(t, "a", 1, start);
+    run(t, "b", 1, start);
+    CHECK(t.begin("a", parameters, stepped, start).verdict == claim_verdict::expired);
+    const auto again = t.begin("a", parameters, stepped);
+    CHECK(again.verdict == claim_verdict::run);
+    CHECK(!again.is_rerun);
+    CHECK(t.begin("b", parameters, stepped, start + 1s).verdict == claim_verdict::run);
+}
+
 TEST_CASE("who is late but alone may still finish") {
     table t(small);
     const auto claim = t.begin("a", parameters, start);

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Writes circuit breakers, retry budgets and retry counters as Prometheus metrics. It needs no host. To add a host to
-// the same text, include adapt/prometheus.hpp too and pass the host as another argument.
+// Writes circuit breakers, retry budgets, retry counters, dedup windows and idempotency tables as Prometheus metrics. It
+// needs no host. To add a host to the same text, include adapt/prometheus.hpp too and pass the host as another argument.
 //
 //   adapt::prometheus_text(adapt::named("payments", breaker), adapt::named("payments", counters));
 //   adapt::prometheus_text(node, adapt::named("payments", budget));
 //
-// The metrics are `coterie_breaker_*`, `coterie_budget_*` and `coterie_retry_*`, with the label `name`. If the number
-// of sources is known only at run time, add them to a prometheus_metrics.
+// The metrics are `coterie_breaker_*`, `coterie_budget_*`, `coterie_retry_*`, `coterie_dedup_*` and
+// `coterie_idempotency_*`, with the label `name`. If the number of sources is known only at run time, add them to a
+// prometheus_metrics.
 
 #include <string>
 #include <string_view>
@@ -21,15 +22,16 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
-/// A breaker, a budget or a retry_counters, with the value of its label `name`.
+/// A source of metrics, with the value of its label `name`.
 template <detail::has_retry_metrics T>
 struct named_source {
     std::string name;
     T* source = nullptr;
 };
 
-/// Names a circuit breaker, a retry budget, a hedge_budget or a retry_counters. The name may be any string.
+/// Names a circuit breaker, a retry budget, a hedge_budget, a retry_counters, a dedup_window or an idempotency_table.
 ///
+/// The name may be any string.
 /// Requires: `source` outlives the result. A breaker or a ratio_budget is not const, since reading it moves its window.
 template <detail::has_retry_metrics T>
 [[nodiscard]] named_source<T> named(std::string_view name, T& source) {

@@ -8,7 +8,7 @@
 //   if (seen.insert(event.id, now)) process(event);
 //
 // A repetition that comes after its key was forgotten is taken for new. `forgotten_until` says whether that is
-// possible.
+// possible, and `early_evictions` counts the keys that had no room.
 //
 // To outlive the process, store a snapshot (dedup_wire.hpp):
 //
@@ -17,6 +17,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <unordered_map>
 #include <vector>
 
@@ -120,6 +121,9 @@ public:
     /// early.
     [[nodiscard]] steady_time forgotten_until() const noexcept { return forgotten_until_; }
 
+    /// Returns the number of keys that this object has evicted for lack of room, before `remember_for` was over.
+    [[nodiscard]] std::uint64_t early_evictions() const noexcept { return early_evictions_; }
+
 private:
     using table = std::unordered_map<Key, steady_time, coterie::detail::key_hasher<Key>,
                                      coterie::detail::key_equality<Key>>;
@@ -149,6 +153,7 @@ private:
     void forget_oldest() {
         const steady_time seen = order_[oldest_]->second;
         if (seen > forgotten_until_) forgotten_until_ = seen;
+        ++early_evictions_;
         drop();
     }
     void drop() {
@@ -162,6 +167,7 @@ private:
     std::size_t oldest_ = 0;
     steady_time latest_ = steady_time(std::chrono::nanoseconds::zero());
     steady_time forgotten_until_ = steady_time::min();
+    std::uint64_t early_evictions_ = 0;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -131,6 +131,9 @@ public:
         const Result* result = nullptr;
         /// For `full`: whether the cause is a write that failed. See `store_error()`.
         bool has_store_failed = false;
+        /// For `run`: whether the lease of an earlier run has ended without a result. That run may have taken
+        /// effect, or may still be running.
+        bool is_rerun = false;
     };
 
     explicit idempotency_table(const idempotency_options& o = {})
@@ -190,6 +193,12 @@ public:
     /// Returns the number of calls that the table remembers.
     [[nodiscard]] std::size_t size() const noexcept { return store_.size(); }
 
+    /// Returns the number of calls that this object has evicted for lack of room, although they may have run.
+    [[nodiscard]] std::uint64_t early_evictions() const noexcept { return early_evictions_; }
+
+    /// Returns the number of claims with `is_rerun` that this object has given.
+    [[nodiscard]] std::uint64_t reruns() const noexcept { return reruns_; }
+
     /// Returns the time up to which calls without a record are expired: they may have run.
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
@@ -225,7 +234,8 @@ private:
 
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
     // These two stay out of line, so that a replay needs no call.
-    [[gnu::noinline]] claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    [[gnu::noinline]] claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier,
+                                 bool is_rerun);
     [[gnu::noinline]] outcome forget(const stored_call<Key, Result>& call);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
     void skip_unknown_tokens();
@@ -240,6 +250,8 @@ private:
     call_ledger ledger_;
     detail::table_time time_;
     std::optional<steady_time> first_use_;
+    std::uint64_t early_evictions_ = 0;
+    std::uint64_t reruns_ = 0;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -270,7 +282,7 @@ auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t 
     if (store_.size() >= options_.capacity) return {claim_verdict::full};
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
     // The call may have been issued before the clock stepped back.
-    return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min());
+    return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min(), false);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -281,7 +293,7 @@ inline auto idempotency_table<Key, Result, Store>::answer(const Key& key,
                            !time_.has_outlasted(record.since, ledger_.latest);
     const claim_verdict verdict = detail::verdict_of(record, fingerprint, is_leased);
     switch (verdict) {
-        case claim_verdict::run: return take(key, fingerprint, record.since);
+        case claim_verdict::run: return take(key, fingerprint, record.since, !record.was_abandoned);
         case claim_verdict::wait: return {verdict, 0, on_clock(record.until)};
         case claim_verdict::replay:
             return {verdict, record.token, on_clock(record.until), &*record.result};
@@ -291,11 +303,15 @@ inline auto idempotency_table<Key, Result, Store>::answer(const Key& key,
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::take(const Key& key, std::uint64_t fingerprint,
-                                                 steady_time earlier) -> claim {
+                                                 steady_time earlier, bool is_rerun) -> claim {
     const steady_time until = after(options_.lease);
     const std::uint64_t token = ++ledger_.last_token;
     if (!put(key, {fingerprint, token, stamp(earlier), until, std::nullopt})) return failed_claim();
-    return {claim_verdict::run, token, on_clock(until)};
+    if (is_rerun) ++reruns_;
+    return {.verdict = claim_verdict::run,
+            .token = token,
+            .until = on_clock(until),
+            .is_rerun = is_rerun};
 }
 
 /// The record of a call that the holder of the token runs; null if it does not.
@@ -375,7 +391,9 @@ inline auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacit
         if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
             oldest = store_.front(true);
         if (oldest.key == nullptr) break;
+        const bool may_have_run = !oldest.record->was_abandoned;
         if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
+        if (may_have_run) ++early_evictions_;
     }
     return {};
 }

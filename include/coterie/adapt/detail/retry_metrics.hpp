@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The Prometheus metrics (adapt/prometheus_retry.hpp) of breakers, budgets and retries. Dashboards depend on these
-// names and labels.
+// The Prometheus metrics (adapt/prometheus_retry.hpp) of breakers, budgets, retries and deduplication. Dashboards
+// depend on these names and labels.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,8 +14,10 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
+#include <coterie/retry/dedup_window.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/hedging_policy.hpp>
+#include <coterie/retry/idempotency_table.hpp>
 #include <coterie/retry/retry_budget.hpp>
 #include <coterie/retry/retry_counters.hpp>
 
@@ -138,6 +140,30 @@ inline void add_retry_metrics(metric_families& all, std::string_view name,
     }
     all.add({"retry", "backoff_seconds_total", "Sum of the delays of scheduled retries."}, labels,
             decimal_of_millionths(static_cast<std::uint64_t>(counters.backoff().count())));
+}
+
+template <class Key>
+void add_retry_metrics(metric_families& all, std::string_view name,
+                       const retry::dedup_window<Key>& window, steady_time /*now*/) {
+    const std::string labels = all.distinct_labels("dedup", metric_label("name", name));
+    all.add({"dedup", "entries", "Ids that the window holds."}, labels,
+            std::to_string(window.size()));
+    all.add({"dedup", "early_evictions_total", "Ids that were evicted for lack of room."}, labels,
+            std::to_string(window.early_evictions()));
+}
+
+template <class Key, class Result, class Store>
+void add_retry_metrics(metric_families& all, std::string_view name,
+                       const retry::idempotency_table<Key, Result, Store>& table,
+                       steady_time /*now*/) {
+    const std::string labels = all.distinct_labels("idempotency", metric_label("name", name));
+    all.add({"idempotency", "entries", "Requests that the table holds."}, labels,
+            std::to_string(table.size()));
+    all.add(
+        {"idempotency", "early_evictions_total", "Requests that were evicted for lack of room."},
+        labels, std::to_string(table.early_evictions()));
+    all.add({"idempotency", "reruns_total", "Requests that ran again after their lease had ended."},
+            labels, std::to_string(table.reruns()));
 }
 
 template <class T>
