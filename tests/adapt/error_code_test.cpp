@@ -147,7 +147,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     CHECK(converts_as<adapt::key_error>(adapt::key_errc::full));
 #endif
 #if __has_include(<sqlite3.h>)
-    check_enum("coterie::adapt::sqlite_call_errc", adapt::sqlite_call_errc::unreadable_response);
+    check_enum("coterie::adapt::sqlite_call_errc", adapt::sqlite_call_errc::fenced);
     CHECK(converts_as<adapt::sqlite_call_error>(adapt::sqlite_call_errc::mismatch));
     check_enum("coterie::adapt::sqlite_errc", adapt::sqlite_errc::bad_option);
     CHECK(converts_as<adapt::sqlite_error>(adapt::sqlite_errc::damaged));

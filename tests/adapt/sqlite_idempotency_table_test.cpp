@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <latch>
 #include <map>
 #include <optional>
 #include <stdexcept>
@@ -49,7 +50,8 @@ struct service {
     explicit service(std::uint64_t seed = 1) : disk(seed) { reopen(); }
 
     auto open() {
-        return table::open("calls", {.remember_for = seconds(100), .vfs = disk.name()}, clock);
+        options.vfs = disk.name();
+        return table::open("calls", options, clock);
     }
     void reopen() {
         calls.reset();
@@ -77,6 +79,7 @@ struct service {
 
     test::sqlite_disk disk;
     manual_steady_clock clock{steady_time(seconds(5000))};
+    adapt::sqlite_idempotency_options options{.remember_for = seconds(100)};
     std::optional<table> calls;
     std::map<std::string, int> runs;
     std::vector<call_claim> claims;
@@ -138,6 +141,86 @@ TEST_CASE("work in flight is never run beside itself, however long it takes") {
     CHECK(s.calls->run("a", "request", slow) == "slow");
     s.crash();
     CHECK(s.run("a") == "slow");
+}
+
+TEST_CASE("with default options, slow work keeps out each retry and each other connection") {
+    const test::temporary_folder folder;
+    const std::string path = (folder.path() / "calls.sqlite").string();
+    manual_steady_clock clock;
+    auto calls = table::open(path, {}, clock).value();
+    const auto again = [] { return "ran again"; };
+    const auto slow = [&] {
+        for (const seconds pause : {seconds(31), seconds(3600), seconds(1'000'000)}) {
+            clock.advance(pause);
+            CHECK(error_of(calls.run("a", "request", again)) == sqlite_call_errc::in_progress);
+            CHECK(table::open(path, {}, clock).error().code == adapt::sqlite_errc::in_use);
+        }
+        return "slow";
+    };
+    CHECK(calls.run("a", "request", slow) == "slow");
+    CHECK(calls.run("a", "request", again) == "slow");
+}
+
+TEST_CASE("a retry takes over work that outlasts max_work_time, and the first run is fenced") {
+    service s;
+    // The longer limit also outlasts the claim in the file.
+    const seconds limit(GENERATE(10, 1000));
+    const bool fails = GENERATE(false, true);
+    s.options.max_work_time = limit;
+    s.reopen();
+    using fallible = coterie::expected<std::string, int>;
+    const auto hung = [&](call_claim first) -> fallible {
+        s.clock.advance(limit - seconds(1));
+        CHECK(error_of(s.run("a")) == sqlite_call_errc::in_progress);
+        s.clock.advance(seconds(1));
+        CHECK(error_of(s.run("a", "another request")) == sqlite_call_errc::mismatch);
+        CHECK(s.run("a") == "a 1");
+        CHECK(s.claims.at(0).is_rerun);
+        CHECK(s.claims.at(0).token > first.token);
+        return fails ? fallible(coterie::unexpect, 503) : fallible("late");
+    };
+    const auto late = s.calls->run("a", "request", hung);
+    CHECK(error_of(late) == (fails ? std::nullopt : std::optional(sqlite_call_errc::fenced)));
+    s.crash();
+    CHECK(s.run("a") == "a 1");
+
+    const auto late_but_alone = [&] {
+        s.clock.advance(2 * limit);
+        return "alone";
+    };
+    CHECK(s.calls->run("b", "request", late_but_alone) == "alone");
+    CHECK(s.run("b") == "alone");
+}
+
+TEST_CASE("work that was taken over leaves the claim of its successor alone", "[concurrent]") {
+    const test::temporary_folder folder;
+    manual_steady_clock clock;
+    const std::string path = (folder.path() / "calls.sqlite").string();
+    auto calls = table::open(path, {.max_work_time = seconds(10)}, clock).value();
+    const bool fails = GENERATE(false, true);
+    std::latch has_taken_over(1);
+    std::latch may_return(1);
+    const auto successor = [&] {
+        has_taken_over.count_down();
+        may_return.wait();
+        return "second";
+    };
+    std::string response;
+    std::thread retrying;
+    using fallible = coterie::expected<std::string, int>;
+    const auto hung = [&] {
+        clock.advance(seconds(10));
+        retrying = std::thread([&] { response = calls.run("a", "request", successor).value(); });
+        has_taken_over.wait();
+        return fails ? fallible(coterie::unexpect, 503) : fallible("first");
+    };
+    CHECK(calls.run("a", "request", hung).has_value() == fails);
+    const auto third = [] { return "third"; };
+    CHECK(error_of(calls.run("a", "request", third)) == sqlite_call_errc::in_progress);
+    may_return.count_down();
+    retrying.join();
+    CHECK(response == "second");
+    CHECK(calls.run("a", "request", third) == "second");
 }
 
 TEST_CASE("work that throws or returns an error runs again, and is told so") {
@@ -212,6 +295,29 @@ TEST_CASE("expired responses make room in the file, and tokens go on") {
     CHECK(s.bytes() < 200'000);
     REQUIRE(s.run("last").has_value());
     CHECK(s.claims.back().token == 1001);
+}
+
+TEST_CASE("a crash at any write of a takeover keeps the one response that was given") {
+    bool is_taken_over = false;
+    for (std::uint64_t writes = 0; !is_taken_over; ++writes) {
+        service s(test::seed() + writes);
+        s.options.max_work_time = seconds(10);
+        s.reopen();
+        std::optional<std::string> given;
+        const auto first = s.calls->run("a", "request", [&] {
+            s.clock.advance(seconds(10));
+            s.disk.fail_after(writes, SQLITE_IOERR);
+            if (const auto second = s.run("a")) given = *second;
+            s.disk.mend();
+            return "first";
+        });
+        is_taken_over = given.has_value();
+        REQUIRE(first.has_value() == s.claims.empty());
+        if (first.has_value()) given = *first;
+        s.crash();
+        const std::string response = s.run("a").value();
+        if (given.has_value()) REQUIRE(response == *given);
+    }
 }
 
 TEST_CASE("a crash at any write never runs a completed request again") {
@@ -315,6 +421,33 @@ TEST_CASE("a response of another type is an error, and its work does not run aga
     CHECK(error_of(result) == sqlite_call_errc::unreadable_response);
 }
 
+// This pins a documented limit: a response is stored without its type.
+TEST_CASE("a response of another type is replayed if its bytes decode") {
+    const test::temporary_folder folder;
+    const std::string path = (folder.path() / "calls.sqlite").string();
+    const auto three = [] { return 3; };
+    CHECK(adapt::sqlite_idempotency_table<int>::open(path)->run("a", "request", three) == 3);
+    // The zigzag encoding of 3 is 6.
+    const auto unsigned_three = [] { return 3U; };
+    CHECK(adapt::sqlite_idempotency_table<unsigned>::open(path)->run("a", "request",
+                                                                     unsigned_three) == 6U);
+}
+
+// This pins a documented limit: the older file is a whole table.
+TEST_CASE("a file that is restored from a backup runs the later requests again") {
+    const test::temporary_folder folder;
+    const std::string path = (folder.path() / "calls.sqlite").string();
+    const std::string backup = (folder.path() / "backup.sqlite").string();
+    using numbers = adapt::sqlite_idempotency_table<int>;
+    int runs = 0;
+    const auto work = [&] { return ++runs; };
+    CHECK(numbers::open(path)->run("earlier", "request", work) == 1);
+    std::filesystem::copy_file(path, backup);
+    CHECK(numbers::open(path)->run("later", "request", work) == 2);
+    CHECK(numbers::open(backup)->run("earlier", "request", work) == 1);
+    CHECK(numbers::open(backup)->run("later", "request", work) == 3);
+}
+
 TEST_CASE("a table opens only its own kind of file, and only once") {
     const test::temporary_folder folder;
     using strings = adapt::sqlite_idempotency_table<>;
@@ -322,6 +455,8 @@ TEST_CASE("a table opens only its own kind of file, and only once") {
     const std::string store = (folder.path() / "store.sqlite").string();
     CHECK(test::has_substring(to_string(strings::open(calls, {.remember_for = seconds(0)}).error()),
                               "remember_for"));
+    CHECK(test::has_substring(
+        to_string(strings::open(calls, {.max_work_time = seconds(0)}).error()), "max_work_time"));
     CHECK(!std::filesystem::exists(calls));
     {
         const auto first = strings::open(calls);

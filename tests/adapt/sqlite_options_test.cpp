@@ -56,4 +56,5 @@ TEST_CASE("options of an SQLite file") {
 
 TEST_CASE("each duration of sqlite_idempotency_options takes no_limit") {
     CHECK_NO_LIMIT(remember_for, adapt::sqlite_idempotency_options{});
+    CHECK_NO_LIMIT(max_work_time, adapt::sqlite_idempotency_options{});
 }

@@ -29,6 +29,9 @@ enum class sqlite_call_errc : std::uint8_t {
     /// The work ran earlier, and its response has another type or was too large to store. To do: report the error
     /// (HTTP 500).
     unreadable_response,
+    /// The work ran for longer than `max_work_time`, and a retry has run it again. Its response was dropped. To do: let
+    /// the client retry (HTTP 503).
+    fenced,
 };
 
 [[nodiscard]] constexpr const char* describe(sqlite_call_errc code) noexcept {
@@ -40,6 +43,7 @@ enum class sqlite_call_errc : std::uint8_t {
         case sqlite_call_errc::store_failed: return "the idempotency table failed";
         case sqlite_call_errc::response_not_stored: return "the response is not stored yet";
         case sqlite_call_errc::unreadable_response: return "the stored response cannot be read";
+        case sqlite_call_errc::fenced: return "a retry has taken over the request";
     }
     return "unknown error of an idempotency table";
 }

@@ -45,9 +45,14 @@ struct sqlite_idempotency_options {
     /// How long a response is kept, or `no_limit`. Only the time while the file is open counts.
     std::chrono::nanoseconds remember_for = std::chrono::hours(24);
     const char* vfs = nullptr;  ///< the name of SQLite's file layer; null: that of the system
+    /// How long work in flight keeps its retries out. After that, a retry runs the work again beside the first run.
+    /// Set it only if work can hang, and its storage rejects older fencing tokens.
+    std::chrono::nanoseconds max_work_time = no_limit;
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_work_time);
+        if (max_work_time.count() <= 0) return "max_work_time: expected more than 0";
         return retry::idempotency_options{.remember_for = remember_for}.find_bad();
     }
 };
@@ -152,7 +157,7 @@ public:
         if (!claim.has_value()) return result(unexpect, std::move(claim.error()));
         if (claim->response) return replay<result>(*claim->response);
 
-        running_work running(*shared_, std::move(own_key));
+        running_work running(*shared_, std::move(own_key), claim->token);
         value done = detail::start_work(work, {claim->token, claim->is_rerun});
         expected<void, sqlite_call_error> stored;
         if constexpr (std::same_as<value, Response>) {
@@ -167,7 +172,7 @@ public:
 private:
     struct shared {
         shared(detail::call_file file, const sqlite_idempotency_options& options, Clock&& given)
-            : claims(std::move(file), options.remember_for),
+            : claims(std::move(file), options.remember_for, options.max_work_time),
               clock(std::forward<Clock>(given)),
               opened(clock.now()) {}
 
@@ -185,26 +190,28 @@ private:
     /// Ends a claim exactly once, also if the work throws.
     class running_work {
     public:
-        running_work(shared& table, std::string key) noexcept
-            : table_(&table), key_(std::move(key)) {}
+        running_work(shared& table, std::string key, std::uint64_t token) noexcept
+            : table_(&table), key_(std::move(key)), token_(token) {}
         running_work(const running_work&) = delete;
         running_work& operator=(const running_work&) = delete;
         ~running_work() {
             if (table_ == nullptr) return;
             const std::scoped_lock locked(table_->mutex);
-            table_->claims.interrupt(key_);
+            table_->claims.interrupt(key_, token_);
         }
 
         expected<void, sqlite_call_error> complete(const Response& response) {
             std::string bytes(detail::text_of_bytes(encode(response)));
             shared& table = *std::exchange(table_, nullptr);
             const std::scoped_lock locked(table.mutex);
-            return table.claims.complete(key_, std::move(bytes), table.clock.now() - table.opened);
+            return table.claims.complete(key_, token_, std::move(bytes),
+                                         table.clock.now() - table.opened);
         }
 
     private:
         shared* table_;
         std::string key_;
+        std::uint64_t token_;
     };
 
     explicit sqlite_idempotency_table(std::unique_ptr<shared> opened) noexcept

@@ -5,6 +5,7 @@
 //
 // A claim needs no lease here. Only one process has the file, and that process knows which work has not returned. So a
 // claim on the disk that is not in memory belongs to work that was interrupted, and the next request may take it.
+// Work that has not returned keeps its claim for `max_work_time`, which is unlimited by default.
 
 #include <chrono>
 #include <cstddef>
@@ -39,8 +40,9 @@ public:
         bool is_rerun = false;
     };
 
-    call_claims(call_file file, std::chrono::nanoseconds remember_for)
-        : file_(std::move(file)), remember_for_(remember_for) {}
+    call_claims(call_file file, std::chrono::nanoseconds remember_for,
+                std::chrono::nanoseconds max_work_time)
+        : file_(std::move(file)), remember_for_(remember_for), max_work_time_(max_work_time) {}
     call_claims(const call_claims&) = delete;
     call_claims& operator=(const call_claims&) = delete;
     // Each of these responses was reported as not stored already.
@@ -52,17 +54,21 @@ public:
                                              std::chrono::nanoseconds uptime) {
         if (key.empty() || key.size() > max_key_bytes) return fail(sqlite_call_errc::bad_key);
         const auto is_stored = store_responses();
-        if (const auto own = in_flight_.find(key); own != in_flight_.end()) {
-            const auto verdict = retry::detail::verdict_of(own->second, fingerprint, true);
+        const steady_time now = time_at(uptime);
+        const auto own = in_flight_.find(key);
+        const bool is_in_flight = own != in_flight_.end();
+        if (is_in_flight) {
+            const bool is_held = now < saturating_add(own->second.since, max_work_time_);
+            const auto verdict = retry::detail::verdict_of(own->second, fingerprint, is_held);
             if (verdict == retry::claim_verdict::mismatch) return fail(sqlite_call_errc::mismatch);
             if (verdict == retry::claim_verdict::wait) return fail(sqlite_call_errc::in_progress);
-            return fail(sqlite_call_errc::response_not_stored, to_string(is_stored.error()));
+            if (verdict == retry::claim_verdict::replay)
+                return fail(sqlite_call_errc::response_not_stored, to_string(is_stored.error()));
         }
 
         auto found = file_.find(key);
         if (!found.has_value()) return fail_before_work(found.error());
         std::optional<record>& earlier = *found;
-        const steady_time now = time_at(uptime);
         const bool is_remembered = earlier.has_value() && now < earlier->until;
         if (is_remembered) {
             if (earlier->fingerprint != fingerprint && had_fingerprint(earlier->fingerprint))
@@ -77,16 +83,19 @@ public:
         record claimed{fingerprint, 0, now, saturating_add(now, remember_for_), std::nullopt};
         const auto written = file_.claim(key, claimed, in_flight_.size());
         if (!written.has_value()) return fail_before_work(written.error());
-        in_flight_.emplace(key, claimed);
-        return claim{std::nullopt, claimed.token, is_remembered};
+        in_flight_.insert_or_assign(std::string(key), claimed);
+        return claim{std::nullopt, claimed.token, is_remembered || is_in_flight};
     }
 
     /// Stores the response of a claim. If that fails, the response stays in memory for the next attempt.
-    expected<void, sqlite_call_error> complete(std::string_view key, std::string response,
+    expected<void, sqlite_call_error> complete(std::string_view key, std::uint64_t token,
+                                               std::string response,
                                                std::chrono::nanoseconds uptime) {
         // SQLite would never take such a row. An empty response cannot be decoded, but keeps the work from running again.
         if (response.size() > max_response_bytes) response.clear();
         const auto own = in_flight_.find(key);
+        if (own == in_flight_.end() || own->second.token != token)
+            return fail(sqlite_call_errc::fenced);
         record& done = own->second;
         done.since = time_at(uptime);
         done.until = saturating_add(done.since, remember_for_);
@@ -99,7 +108,10 @@ public:
     }
 
     /// Ends a claim whose work gave no response. Its record on the disk already says so.
-    void interrupt(std::string_view key) noexcept { in_flight_.erase(in_flight_.find(key)); }
+    void interrupt(std::string_view key, std::uint64_t token) noexcept {
+        const auto own = in_flight_.find(key);
+        if (own != in_flight_.end() && own->second.token == token) in_flight_.erase(own);
+    }
 
 private:
     using record = call_file::record;
@@ -135,6 +147,7 @@ private:
 
     call_file file_;
     std::chrono::nanoseconds remember_for_;
+    std::chrono::nanoseconds max_work_time_;
     // A record with a result is one whose response could not be stored.
     std::map<std::string, record, std::less<>> in_flight_;
 };
