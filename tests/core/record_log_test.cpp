@@ -237,6 +237,75 @@ TEST_CASE("a segment that is removed after a loss of power is found") {
           "file, or treat the whole directory as a lost disk");
 }
 
+TEST_CASE("a log says whether it was created, and a restart can refuse to create one") {
+    simulated mounted;
+    CHECK(opened(mounted.disk).was_created());
+    CHECK(!opened(mounted.disk).was_created());
+
+    simulated unmounted;
+    CHECK(disk_log::open(unmounted.disk, "log", {.create = false}).error().code ==
+          record_log_errc::no_log);
+    CHECK(opened(unmounted.disk).was_created());
+}
+
+// This pins a documented limit: the files equal those of a crash before the last sync.
+TEST_CASE("a last segment that is cut short after a loss of power opens without its end") {
+    simulated machine;
+    machine.disk.set_profile({.survival = 0, .tearing = 0});
+    const std::string segment = "log/00000000000000000001.log";
+    std::size_t size_with_one_record = 0;
+    {
+        disk_log l = opened(machine.disk);
+        REQUIRE(l.append(bytes_of("first")));
+        REQUIRE(l.sync());
+        size_with_one_record = machine.disk.read(segment).size();
+        REQUIRE(l.append(bytes_of("second")));
+        REQUIRE(l.sync());
+    }
+    machine.disk.crash();
+    REQUIRE(machine.disk.truncate(segment, size_with_one_record));
+    disk_log l = opened(machine.disk);
+    CHECK(count_records(l) == 1);
+}
+
+// This pins a documented limit: the older files are a whole log.
+TEST_CASE("a directory that is rolled back opens without its later records") {
+    simulated machine;
+    const std::string segment = "log/00000000000000000001.log";
+    {
+        disk_log l = opened(machine.disk);
+        REQUIRE(l.append(bytes_of("first")));
+        REQUIRE(l.sync());
+        const auto old_segment = machine.disk.read(segment);
+        const auto old_durable = machine.disk.read("log/durable");
+        REQUIRE(l.append(bytes_of("second")));
+        REQUIRE(l.sync());
+        REQUIRE(machine.disk.replace(segment, old_segment));
+        REQUIRE(machine.disk.replace("log/durable", old_durable));
+    }
+    disk_log l = opened(machine.disk);
+    CHECK(count_records(l) == 1);
+}
+
+// This pins a documented limit: the files of a log name no log.
+TEST_CASE("a segment of another log with the same numbers is replayed") {
+    simulated ours;
+    simulated theirs;
+    const auto write_one = [](sim::disk& disk, const char* text) {
+        disk_log l = opened(disk);
+        REQUIRE(l.append(bytes_of(text)));
+        REQUIRE(l.sync());
+    };
+    write_one(ours.disk, "ours");
+    write_one(theirs.disk, "theirs");
+    const std::string segment = "log/00000000000000000001.log";
+    REQUIRE(ours.disk.replace(segment, theirs.disk.read(segment)));
+    std::size_t size = 0;
+    const auto measure = [&size](std::uint64_t, std::span<const std::byte> r) { size = r.size(); };
+    REQUIRE(opened(ours.disk).replay(measure));
+    CHECK(size == std::string("theirs").size());
+}
+
 TEST_CASE("the file of the high-water mark stays small, and names the last sync") {
     simulated machine;
     disk_log l = opened(machine.disk);

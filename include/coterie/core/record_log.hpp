@@ -107,6 +107,8 @@ public:
     record_log& operator=(record_log&&) noexcept = default;
     ~record_log() = default;
 
+    /// Returns true if `open` found no log and created this one. After a restart, the data is then lost or not mounted.
+    [[nodiscard]] bool was_created() const noexcept { return was_created_; }
     /// Returns the number of the next record. The first record has number 1. Numbers go on after a restart.
     [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
     /// Returns the number up to which all records are durable, by themselves or in the snapshot.
@@ -214,6 +216,7 @@ private:
     detail::progress_file<Files> progress_;
     record_log_options options_;
     std::uint32_t salt_ = 0;
+    bool was_created_ = false;
 
     // In order; each holds the records up to the first of the next one. There is always one.
     std::vector<segment> segments_;
@@ -525,6 +528,7 @@ auto record_log<Files>::recover() -> result<void> {
     }
     if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
     if (!options_.create) return no_log;
+    was_created_ = true;
     if (const auto done = repair(); !done.has_value()) return done;
     return begin_segment();
 }
