@@ -411,6 +411,30 @@ TEST_CASE(
             nanoseconds::max());
 }
 
+// Source: timesyncd-manager.c of systemd, clockadj.c of linuxptp, and sys_timex.c of chrony.
+TEST_CASE("the error of a daemon that writes no bound is reported as drift only") {
+    using causality::detail::is_drift_only;
+    for (const std::int64_t seconds_since_update : {0, 1, 32, 2048}) {
+        const std::int64_t drift = 500 * seconds_since_update;
+        CHECK(is_drift_only(drift, 0, {}));           // systemd-timesyncd
+        CHECK(is_drift_only(drift, 16'000'000, {}));  // phc2sys
+        CHECK(!is_drift_only(drift, 0, {.additional_error = 50ms}));
+        CHECK(!is_drift_only(drift + 12'000, 140, {}));  // chronyd with an NTP server
+        CHECK(!is_drift_only(drift + 3, 0, {}));         // chronyd with a reference clock
+    }
+    CHECK(!is_drift_only(16'000'000, 16'000'000, {}));  // no daemon
+}
+
+// This pins a documented limit: the clock has no other witness of the true time.
+TEST_CASE("a source that understates the error gives an interval without the true time") {
+    workbench w;  // Its source says 10 ms.
+    const wall_time truth = some_day;
+    w.wall.set(truth + 1s);
+    const clock_interval now = w.clock.now();
+    CHECK(now.status == synchronised);
+    CHECK(now.earliest > truth);
+}
+
 TEST_CASE("the kernel's clock says what the kernel says, whatever this host is") {
     timex t{};
     const int state = ::adjtimex(&t);

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <vector>
 
+#include <coterie/causality/hybrid_logical_clock.hpp>
+
 #include "support/catch.hpp"
 #include "support/scenarios/planted.hpp"
 #include "support/scenarios/sweep.hpp"
@@ -34,6 +36,15 @@ std::vector<test::planted> mistakes() {
 TEST_CASE("hybrid clocks stay near the true time, though one of them does not") {
     test::check_holds(hybrid_clocks{}, 75);
     test::check_holds(hybrid_clocks{.is_stray_wild = true}, 75);
+}
+
+TEST_CASE("hybrid clocks with default options stay near the true time") {
+    // Two clock errors and the default mark_ahead of 250 ms are within the default max_offset of 500 ms.
+    hybrid_clocks scenario{.clock_error = std::chrono::milliseconds(100),
+                           .mark_ahead = causality::hybrid_clock_options().mark_ahead};
+    test::check_holds(scenario, 40);
+    scenario.has_stray = false;
+    test::check_holds(scenario, 40);
 }
 
 TEST_CASE("hybrid clocks within their bound refuse nothing") {

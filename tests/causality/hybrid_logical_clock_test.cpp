@@ -726,6 +726,13 @@ TEST_CASE("while one thread writes the mark, the others go on as far as it cover
 
 // --- threads ------------------------------------------------------------------------------------------
 
+// This pins a documented limit: without a mark, nothing of the earlier process is left.
+TEST_CASE("without a mark, a restarted hybrid clock repeats timestamps") {
+    manual_clock physical(some_day);
+    const auto before_restart = hybrid_logical_clock<manual_clock&>({}, physical).now().value();
+    CHECK(hybrid_logical_clock<manual_clock&>({}, physical).now() == before_restart);
+}
+
 TEST_CASE("the word is loaded before the clock is read") {
     // A clock during whose reading another thread takes a timestamp of a later millisecond, with the last
     // logical part: the carry must not be held against a reading that is older than it.

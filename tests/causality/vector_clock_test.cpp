@@ -45,6 +45,19 @@ TEST_CASE("clocks are concurrent if each has an event that the other lacks") {
     CHECK(concurrent(first, third));
 }
 
+// This pins a documented limit: a clock holds only the id and the counter of an event.
+TEST_CASE("a replica that loses its state and keeps its incarnation hides its new events") {
+    const causality::replica_id before{1, 1};
+    const vector_clock<> at_peer{{before, 2}};
+    vector_clock<> same_incarnation;
+    REQUIRE(same_incarnation.increment(before).has_value());
+    CHECK(same_incarnation < at_peer);
+
+    vector_clock<> new_incarnation;
+    REQUIRE(new_incarnation.increment(causality::replica_id{1, 2}).has_value());
+    CHECK(concurrent(new_incarnation, at_peer));
+}
+
 namespace with_own_function {
 
 template <class T>

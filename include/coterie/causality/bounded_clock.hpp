@@ -58,6 +58,9 @@ struct clock_error_bound {
     std::chrono::nanoseconds max_error{0};
     /// The time by which the error may grow in each second: NTP's frequency tolerance.
     std::chrono::nanoseconds drift_per_second{0};
+    /// True if the daemon seems to write no error of its own, as systemd-timesyncd and phc2sys do. `max_error` then
+    /// covers only the drift since its last update, and is no bound. To do: set `additional_error`.
+    bool is_drift_only = false;
 
     friend constexpr bool operator==(const clock_error_bound&, const clock_error_bound&) = default;
 };
@@ -401,6 +404,19 @@ constexpr bool is_out_of_bounds(int state, unsigned status, std::int64_t max_err
            (state == TIME_ERROR && (status & STA_UNSYNC) == 0);
 }
 
+/// Whether the kernel's errors, in microseconds, look like those of a daemon that resets the maximum error to zero.
+///
+/// The kernel then adds exactly 500 each second. systemd-timesyncd also writes an estimated error of zero, and phc2sys
+/// leaves the 16 s of the boot there. A good daemon with a reference clock can write the same numbers by chance, so the
+/// result must not change the status.
+constexpr bool is_drift_only(std::int64_t max_error, std::int64_t estimated_error,
+                             const kernel_clock_options& options) noexcept {
+    constexpr std::int64_t growth_per_second = 500;
+    const bool has_estimate = estimated_error > 0 && estimated_error < largest_max_error;
+    const bool is_reset = max_error < largest_max_error && max_error % growth_per_second == 0;
+    return is_reset && !has_estimate && options.additional_error.count() == 0;
+}
+
 /// What adjtimex returned and said: microseconds, and parts in a million times 2^16.
 constexpr clock_error_bound bound_of(int state, unsigned status, std::int64_t max_error,
                                      std::int64_t tolerance,
@@ -424,8 +440,11 @@ constexpr clock_error_bound bound_of(int state, unsigned status, std::int64_t ma
 inline clock_error_bound kernel_clock_error::read() const noexcept {
     timex t{};  // no modes: nothing is changed
     const int state = ::adjtimex(&t);
-    return detail::bound_of(state, static_cast<unsigned>(t.status), t.maxerror, t.tolerance,
-                            options_);
+    clock_error_bound bound =
+        detail::bound_of(state, static_cast<unsigned>(t.status), t.maxerror, t.tolerance, options_);
+    bound.is_drift_only = bound.status == clock_status::synchronised &&
+                          detail::is_drift_only(t.maxerror, t.esterror, options_);
+    return bound;
 }
 
 // NOLINTEND(misc-include-cleaner)

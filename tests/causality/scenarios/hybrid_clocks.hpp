@@ -47,6 +47,8 @@ struct hybrid_clocks {
     bool has_stray = true;
     /// The stray node also has the faults of sim/clock_faults.hpp, and restarts with them.
     bool is_stray_wild = false;
+    /// This is less than the clock's default, which leaves no room for the default `clock_error` after a restart.
+    std::chrono::milliseconds mark_ahead{50};
 
     [[nodiscard]] sim::scenario_setup setup(std::uint64_t seed) const {
         sim::scenario_setup s =
@@ -69,7 +71,7 @@ namespace detail {
 
 /// Clocks are 400 ms apart at most, and what they drift. A clock that restarts begins at its mark, and the others
 /// must believe that as well.
-inline constexpr std::chrono::milliseconds hybrid_bound{500}, hybrid_mark_ahead{50};
+inline constexpr std::chrono::milliseconds hybrid_bound{500};
 /// How far ahead the clock of the stray node is.
 inline constexpr std::chrono::seconds stray_by{60};
 
@@ -109,7 +111,7 @@ private:
     static causality::hybrid_clock_options options_of(const hybrid_clocks& scenario) {
         const bool has_bound = scenario.mistake != mistakes::no_bound;
         return {.max_offset = has_bound ? hybrid_bound : std::chrono::hours(1),
-                .mark_ahead = hybrid_mark_ahead};
+                .mark_ahead = scenario.mark_ahead};
     }
 
     /// `f(clock)` with the clock that the mistake leaves.
@@ -222,7 +224,7 @@ inline sim::scenario_result hybrid_clocks::run(const sim::scenario_setup& s,
     // As far as any clock is, by what it was stepped and what it drifted; and as the mark is ahead. A wild
     // clock passes through the bound, and takes the others that far with it.
     const std::chrono::nanoseconds most =
-        clock_error + std::chrono::milliseconds(20 + 2) + detail::hybrid_mark_ahead +
+        clock_error + std::chrono::milliseconds(20 + 2) + mark_ahead +
         (is_stray_wild ? detail::hybrid_bound : std::chrono::milliseconds(0));
     for (std::uint32_t i = 0; i < s.nodes; ++i)
         w.require(all[i].worst <= most, [&] {
