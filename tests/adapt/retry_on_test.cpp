@@ -78,6 +78,25 @@ TEST_CASE("retry_on returns the value of the first attempt that does not throw")
     CHECK(calls == 5);
 }
 
+// The first half pins a documented limit: the list of exceptions is the caller's word that a retry is safe.
+TEST_CASE("retry_on repeats a call that is not idempotent, unless its exception is ambiguous") {
+    STATIC_REQUIRE(!at_once.is_idempotent);
+    int charges = 0;
+    const auto charge_and_time_out = [&] {
+        ++charges;
+        throw http_error(504);
+    };
+    CHECK(status_of([&] { adapt::retry_on<http_error>(at_once, charge_and_time_out); }) == 504);
+    CHECK(charges == 3);
+
+    charges = 0;
+    const auto careful = [&] {
+        adapt::retry_on<http_error>(at_once, charge_and_time_out, error_class::ambiguous);
+    };
+    CHECK(status_of(careful) == 504);
+    CHECK(charges == 1);
+}
+
 TEST_CASE("retry_on rethrows the last exception with its dynamic type") {
     CHECK(status_of([] { adapt::retry_on<std::exception>(at_once, always_fails); }) == 503);
 }

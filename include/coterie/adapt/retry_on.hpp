@@ -98,7 +98,9 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
 /// Calls a function, and retries it if it throws one of `Exceptions`.
 ///
 /// `operation` takes a retry::attempt or nothing. `classify` is the class of all these exceptions, or a function that
-/// returns a retry::failure for one. The call uses the steady clock, and the operating system seeds its jitter.
+/// returns a retry::failure for one. The default, `transient`, retries whatever `is_idempotent` says. Pass `ambiguous`
+/// for an exception that can follow a request which took effect. The call uses the steady clock, and the operating
+/// system seeds its jitter.
 ///
 /// Returns: the value of the operation, which may be void. Errors: rethrows the last exception if there is no further
 /// attempt. Rethrows an exception of another type at once, which the gates count as a failure; see `permanent`. Throws
