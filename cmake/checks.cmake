@@ -183,6 +183,7 @@ endfunction()
 coterie_add_check(header.rules ${Python3_EXECUTABLE} ${tools}/header_rules.py)
 coterie_add_check(links ${Python3_EXECUTABLE} ${tools}/links.py)
 coterie_add_check(raft_rules ${Python3_EXECUTABLE} ${tools}/raft_rules.py)
+coterie_add_check(guarantees ${Python3_EXECUTABLE} ${tools}/guarantees.py)
 coterie_add_check(error_table ${Python3_EXECUTABLE} ${tools}/error_table.py)
 coterie_add_check(single_include ${Python3_EXECUTABLE} ${tools}/amalgamate.py --check)
 coterie_add_check(diagnostics ${Python3_EXECUTABLE} ${tools}/diagnostics.py --compiler ${CMAKE_CXX_COMPILER})
@@ -228,7 +229,7 @@ set_tests_properties(debug_containers.build PROPERTIES FIXTURES_SETUP debug_prog
 set_tests_properties(debug_containers.run PROPERTIES FIXTURES_REQUIRED debug_program)
 
 set_property(
-    TEST header.rules links raft_rules error_table single_include diagnostics format snippets benchmarks.syntax
+    TEST header.rules links raft_rules guarantees error_table single_include diagnostics format snippets benchmarks.syntax
          debug_containers.build debug_containers.run
     APPEND PROPERTY LABELS sources
 )
