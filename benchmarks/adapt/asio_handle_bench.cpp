@@ -94,10 +94,11 @@ public:
 
 private:
     void add_node(const std::string& name, const std::vector<std::string>& voters) {
-        auto thread =
-            coterie::adapt::host_thread::open(
-                {.name = name, .listen = "127.0.0.1:0", .directory = folder_.path() / name})
-                .value();
+        auto thread = coterie::adapt::host_thread::open({.name = name,
+                                                         .cluster = "bench",
+                                                         .listen = "127.0.0.1:0",
+                                                         .directory = folder_.path() / name})
+                          .value();
         const counted_calls state({.name = name, .first_voters = voters});
         auto* const on_strand = thread->host().add("counter", state).value();
         const counter_handle handle = thread->host().handle(*on_strand);

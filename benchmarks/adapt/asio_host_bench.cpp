@@ -75,10 +75,15 @@ template <class Seal = coterie::adapt::unsealed>
 void host_round_trip(benchmark::State& state, std::size_t size, channel via, Seal seal = Seal()) {
     using node = coterie::adapt::basic_asio_host<Seal>;
     asio::io_context io(1);
-    const auto b = node::open(io, {.name = "b", .listen = "127.0.0.1:0"}, seal).value();
-    const auto a =
-        node::open(io, {.name = "a", .listen = "127.0.0.1:0", .peers = {{"b", b->address()}}}, seal)
-            .value();
+    const auto b =
+        node::open(io, {.name = "b", .cluster = "bench", .listen = "127.0.0.1:0"}, seal).value();
+    const auto a = node::open(io,
+                              {.name = "a",
+                               .cluster = "bench",
+                               .listen = "127.0.0.1:0",
+                               .peers = {{"b", b->address()}}},
+                              seal)
+                       .value();
     (void)b->add("echo", echo{via, true});
     auto& caller = *a->add("echo", echo{via, false}).value();
     const std::string text(size, 'x');

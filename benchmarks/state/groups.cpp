@@ -50,7 +50,7 @@ int main(int argc, char** argv) {
     const std::vector<std::string> words(argv, argv + argc);
     if (words.size() != 7) return fail("expected a name, a number, a folder and three ports");
     const std::vector<std::string> names{"a", "b", "c"};
-    adapt::asio_host_options options{.name = words[1], .directory = words[3]};
+    adapt::asio_host_options options{.name = words[1], .cluster = "bench", .directory = words[3]};
     for (unsigned i = 0; i < names.size(); ++i)
         (names[i] == options.name ? options.listen : options.peers[names[i]]) =
             "127.0.0.1:" + words[4 + i];

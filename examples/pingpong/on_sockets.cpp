@@ -22,6 +22,7 @@ namespace examples {
 int run_on_sockets(const node_options& options) {
     asio::io_context io;
     const auto opened = socket_node::open(io, {.name = options.name,
+                                               .cluster = "pingpong",
                                                .listen = options.listen,
                                                .peers = options.peers,
                                                .directory = options.store});

@@ -126,6 +126,7 @@ int main(int argc, char** argv) try {
 
     const auto opened = adapt::host_thread::open({
         .name = name,
+        .cluster = "http-counter",
         .listen = argv[3],
         .seeds = {argv + 4, argv + argc},
         .directory = name,

@@ -10,9 +10,12 @@
 #include <thread>
 #include <vector>
 
+#include <asio/io_context.hpp>
 #include <asio/use_future.hpp>
 
 #include <coterie/adapt/asio_handle.hpp>
+#include <coterie/adapt/asio_host.hpp>
+#include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/host_thread.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/crdt/pn_counter.hpp>
@@ -20,6 +23,7 @@
 #include <coterie/replication/replicator.hpp>
 
 #include "support/catch.hpp"
+#include "support/ports.hpp"
 
 using namespace coterie;
 
@@ -106,4 +110,47 @@ TEST_CASE("new replicators are not ready while the seed with the data is silent"
     nodes[0]->start();
     const auto value_of = [](const counter& count) { return count.value(); };
     CHECK(handles[2].read(value_of, 1, patience, asio::use_future).get().value() == 2);
+}
+
+// With the default name, the merge is the documented limit. The host warns of it at its start.
+TEST_CASE(
+    "a node at a dead member's address merges its count only if the cluster names are equal") {
+    using counter = crdt::pn_counter<>;
+    using shared_counter = replication::replicator<counter>;
+    const bool is_named = GENERATE(false, true);
+    CAPTURE(is_named);
+    asio::io_context io;
+    const auto start = [&](adapt::asio_host_options options, const char* cluster, unsigned amount) {
+        if (is_named) options.cluster = cluster;
+        auto node = adapt::asio_host::open(io, options).value();
+        auto& replica = *node->add("count", shared_counter()).value();
+        REQUIRE(replication::follow_members(*node, replica).has_value());
+        const auto add = [amount](counter& count, causality::replica_id me) {
+            return count.increment(me, amount);
+        };
+        replica.update(add, std::chrono::seconds(60), [](const auto& /*stored*/) {});
+        return node;
+    };
+    const auto count_on = [](adapt::asio_host& node) {
+        return node.find<shared_counter>("count")->protocol().state().value();
+    };
+    const auto run_until = [&](const auto& is_done) {
+        for (int i = 0; i < 6'000 && !is_done(); ++i) io.run_for(std::chrono::milliseconds(10));
+        return is_done();
+    };
+
+    const std::string address = test::reserve_address();
+    auto b = start({.name = "b", .listen = address}, "orders", 1);
+    const auto a = start({.name = "a", .listen = "127.0.0.1:0", .seeds = {address}}, "orders", 10);
+    REQUIRE(run_until([&] { return count_on(*a) == 11; }));
+    b.reset();
+    const auto x = start({.name = "x", .listen = address}, "visits", 100);
+
+    if (is_named) {
+        REQUIRE(run_until([&] { return x->network().foreign_handshakes >= 2; }));
+        CHECK(count_on(*a) == 11);
+        CHECK(count_on(*x) == 100);
+    } else {
+        CHECK(run_until([&] { return count_on(*a) == 111 && count_on(*x) == 111; }));
+    }
 }

@@ -105,7 +105,7 @@ using session = adapt::session<adapt::unsealed>;
 /// The greeting is where the node is to look for this one.
 session new_session(std::string name, channel via, std::string_view greeting = {}) {
     const auto said = std::as_bytes(std::span(greeting));
-    return session({.cluster = "coterie",
+    return session({.cluster = "processes",
                     .name = std::move(name),
                     .greeting = {said.begin(), said.end()},
                     .via = via});

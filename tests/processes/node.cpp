@@ -133,6 +133,7 @@ std::expected<void, host_error> run(host& node, const names& peers) {
 /// Times that suit a test, and the values of the command line.
 adapt::asio_host_options read_options(int count, char** arguments) {
     adapt::asio_host_options options;
+    options.cluster = "processes";
     options.listen = "127.0.0.1:0";
     options.connect_timeout = 2s;
     options.message_timeout = 3s;

@@ -72,8 +72,11 @@ int main(int argc, char** argv) try {
     if (argc < 4) return 2;
     const std::string release = argv[1];
     const std::string name = argv[2];
-    const auto node = coterie::adapt::host_thread::open(
-        {.name = name, .listen = argv[3], .seeds = {argv + 4, argv + argc}, .directory = name});
+    const auto node = coterie::adapt::host_thread::open({.name = name,
+                                                         .cluster = "versions",
+                                                         .listen = argv[3],
+                                                         .seeds = {argv + 4, argv + argc},
+                                                         .directory = name});
     if (!node.has_value()) return 2;
     return release == "new" ? run<new_counter>(**node, name) : run<old_counter>(**node, name);
 } catch (const std::exception& error) {

@@ -6,7 +6,7 @@
 //
 //   int main() {
 //       asio::io_context io;
-//       auto node = adapt::asio_host::open(io, {.name = "a", .peers = {{"b", "127.0.0.1:7102"}}});
+//       auto node = adapt::asio_host::open(io, {.name = "a", .cluster = "orders", .seeds = {"127.0.0.1:7102"}});
 //       if (!node.has_value()) return fail(to_string(node.error()));
 //       run_node(**node);
 //       io.run();
@@ -25,6 +25,7 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <map>
 #include <memory>
 #include <optional>
@@ -62,6 +63,7 @@
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/detail/asio/stream_links.hpp>
 #include <coterie/adapt/detail/asio/thread_check.hpp>
+#include <coterie/adapt/detail/host_access.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
@@ -213,6 +215,7 @@ private:
     void expect_address_gossip() override { addresses_.leave_to_gossip(); }
 
     void start();
+    void warn_of_default_cluster();
     void send_to_self(channel via, std::span<const std::byte> packet);
     void receive_from_self();
     void wake_by(steady_time when);
@@ -304,6 +307,20 @@ void basic_asio_host<Seal>::start() {
     datagrams_.start();
     streams_.start();
     wake_by(steady_time::min());
+    if (network_.options().cluster == asio_host_options().cluster) warn_of_default_cluster();
+}
+
+// Suppose that a node of another cluster takes the address of a dead member. If neither cluster has a name, the members
+// greet that node and merge their data with it. A host has no log by default, so the warning then goes to stderr.
+template <packet_seal Seal>
+void basic_asio_host<Seal>::warn_of_default_cluster() {
+    const char* const warning =
+        "the cluster has the default name, so its data can merge with that of another cluster; "
+        "set the option `cluster` on all its nodes";
+    if (has_log())
+        coterie::detail::host_access::observer(*this)->risky_option(warning);
+    else
+        std::fprintf(stderr, "coterie: warning: %s\n", warning);
 }
 
 template <packet_seal Seal>

@@ -36,7 +36,8 @@ using log_opener = std::function<expected<any_record_log*, host_error>(const std
 struct asio_host_options {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where an option is left out
     std::string name;  ///< the name of this node for its peers: 1 to 127 bytes
-    /// The name of the cluster; nodes of other clusters are ignored.
+    /// The name of the cluster; nodes of other clusters are ignored. Give each cluster its own: with the default,
+    /// the host warns at its start, in its log or else on stderr.
     std::string cluster = "coterie";
     /// Where to listen for datagrams and streams: an IP address and a port. Port 0 takes a free one.
     std::string listen = "127.0.0.1:7101";

@@ -3,7 +3,7 @@
 
 // A host on sockets with a thread of its own, for a service that has no io_context.
 //
-//   auto node = adapt::host_thread::open({.name = "a", .directory = "a"}).value();
+//   auto node = adapt::host_thread::open({.name = "a", .cluster = "orders", .directory = "a"}).value();
 //   const auto counter = node->add("counter", consensus::replicated<counter>(identity)).value();
 //   node->start();
 //   const auto count = counter.submit(1, 2s, asio::use_future).get();        // on any thread

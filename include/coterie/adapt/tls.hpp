@@ -6,7 +6,7 @@
 //
 //   auto tls = adapt::tls_context::load({.certificate = "a.pem", .key = "a.key", .authorities = "ca.pem"});
 //   if (!tls.has_value()) return fail(to_string(tls.error()));
-//   auto node = adapt::asio_host::open(io, {.name = "a", .listen = "10.0.0.1:7101", .tls = *tls});
+//   auto node = adapt::asio_host::open(io, {.name = "a", .cluster = "orders", .listen = "10.0.0.1:7101", .tls = *tls});
 //
 // The certificate of a node has the node's name as its common name or as a DNS name, so no node can speak as another.
 

@@ -109,6 +109,8 @@ public:
         log(level::error, nullptr, "stops before it is done: " + what);
     }
 
+    void risky_option(const char* what) override { log(level::warning, nullptr, what); }
+
     void met(const std::string& peer) override { log(level::debug, nullptr, "met " + peer); }
 
     void stream_changed(const std::string& peer, stream_state state) override {
