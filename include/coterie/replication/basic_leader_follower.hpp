@@ -146,6 +146,8 @@ public:
 
     /// Takes the boot number and the size limits of the host. See core/host_traits.hpp.
     void run_on(const host_traits& host);
+    /// Takes the newest version that the sender of the next message supports. A host calls it before each `receive`.
+    void note_sender_version(std::uint8_t newest) noexcept { sender_has_tags_ = newest > 1; }
     /// See `persistent_protocol`, `stream_protocol`, `peer_protocol`.
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
@@ -346,6 +348,7 @@ private:
     std::uint64_t sequence_ = 0;
     std::uint64_t refused_tag_ = 0;     // The leader with this tag lacks committed entries.
     std::uint64_t untagged_epoch_ = 0;  // of the leader that was asked for a tag
+    bool sender_has_tags_ = false;  // The sender of the present message runs a release with tags.
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     steady_time untagged_from_{};  // when its messages are accepted without one
     std::optional<steady_time> warned_at_{};

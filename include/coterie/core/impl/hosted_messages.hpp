@@ -49,6 +49,8 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
     remember_version(from, newest);
     const message& decoded = **m;
     step([&] {
+        if constexpr (requires { protocol_.note_sender_version(newest); })
+            protocol_.note_sender_version(newest);
         const auto taken = protocol_.receive(from, decoded, now(), out_);
         if (taken.has_value()) return;
         ++host_->status_.refused;

@@ -79,7 +79,8 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
 
 // A host sends version 1, which has no tags, until it has heard from the peer. A leader of another cluster could
 // change this log with such a message. So the follower first sends a response that says nothing, and the next message
-// has a tag. A leader that runs ec43dc4 never sends one, and is accepted after a second.
+// has a tag. If the host says that the leader has tags, the follower waits for one however many responses are lost.
+// A leader that runs ec43dc4 never sends one. It is accepted after a second, which covers drivers that tell no version.
 template <class M>
 bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const message& m,
                                             steady_time now, output& out) {
@@ -91,7 +92,7 @@ bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const messa
     }
     // A leader that founds a cluster would take any other response for that of a node without a log.
     const bool may_found = m.entries.last() == 0 && m.index == 0 && m.epoch >= epoch_;
-    if (now >= untagged_from_ && !may_found) return false;
+    if (now >= untagged_from_ && !may_found && !sender_has_tags_) return false;
     message& response = send(from, shipping_kind::state_answer, out);
     response.epoch = m.epoch;
     response.tag = response.sequence = 0;
