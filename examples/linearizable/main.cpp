@@ -142,6 +142,8 @@ private:
             std::ranges::count_if(recorded.events, &check::recorded_event::is_of_client);
         fmt::print("   events read: {}{}\n", of_clients,
                    recorded.is_ordered_by_time ? ", ordered by their times" : "");
+        if (recorded.is_ordered_by_lines_alone && check::client_numbers(recorded).size() > 1)
+            fmt::print("   no times confirm the order of the lines; concatenated logs need them\n");
         if (const auto others = std::ssize(recorded.events) - of_clients; others != 0)
             fmt::print("   events of the nemesis, skipped: {}\n", others);
         if (recorded.skipped_lines != 0)

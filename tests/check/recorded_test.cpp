@@ -406,6 +406,34 @@ TEST_CASE("times decide the order where they contradict the lines") {
                  "INFO [2026-03-04 05:06:06,900] a.b - 1 :ok :write 1\n") == "no");
 }
 
+TEST_CASE("the events tell if nothing but their lines orders them") {
+    // Client 1 has read 1 after client 0 wrote 2, but its log comes first in the text.
+    const auto logs_with = [](const std::string& field) {
+        const auto event = [&](const std::string& text, int moment) {
+            return "{" + text + (field.empty() ? "" : " :" + field + " " + std::to_string(moment)) +
+                   "}\n";
+        };
+        return event(":process 1 :type :invoke :f :write :value 1", 10) +
+               event(":process 1 :type :ok :f :write :value 1", 11) +
+               event(":process 1 :type :invoke :f :read", 30) +
+               event(":process 1 :type :ok :f :read :value 1", 31) +
+               event(":process 0 :type :invoke :f :write :value 2", 20) +
+               event(":process 0 :type :ok :f :write :value 2", 21);
+    };
+    for (const char* field : {"time", "index"}) {
+        CAPTURE(field);
+        CHECK(judged(logs_with(field)) == "no");
+        CHECK_FALSE(check::parse_events(logs_with(field)).value().is_ordered_by_lines_alone);
+    }
+    CHECK(judged(logs_with("")) == "yes");
+    CHECK(check::parse_events(logs_with("")).value().is_ordered_by_lines_alone);
+    // Times that confirm the lines count too, and the nemesis needs none.
+    const auto confirmed = check::parse_events(
+        "{:process 0 :type :invoke :f :read :time 1}\n{:process :nemesis :type :info :f :kill}\n"
+        "{:process 0 :type :ok :f :read :value nil :time 2}");
+    CHECK_FALSE(confirmed.value().is_ordered_by_lines_alone);
+}
+
 TEST_CASE("a field that may be a time or a counter never overrides the lines") {
     // Two writes and a stale read, in the lines that `order` gives. Each event has a number in the field.
     const auto log = [](const std::string& field, const std::vector<int>& numbers,

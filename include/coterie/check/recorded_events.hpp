@@ -78,6 +78,9 @@ struct recorded_events {
     std::vector<std::string> skipped_fields = {};
     /// Whether the times of the events have decided their order.
     bool is_ordered_by_time = false;
+    /// Whether neither times nor indices confirm the order of the lines. Concatenated logs then look like clients that
+    /// ran one after another, and the verdict can be wrong.
+    bool is_ordered_by_lines_alone = false;
 };
 
 /// Reads the events of a text in UTF-8, or in UTF-16 with a byte-order mark.
@@ -492,6 +495,7 @@ inline expected<recorded_events, recorded_error> in_order(found_events found) {
     for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
     events = std::move(sorted);
     found.all.is_ordered_by_time = *by_time;
+    found.all.is_ordered_by_lines_alone = order.rests_on_lines();
     return std::move(found.all);
 }
 

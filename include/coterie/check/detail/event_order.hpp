@@ -183,9 +183,7 @@ public:
     /// Returns: whether the times have changed the order.
     expected<bool, recorded_error> sort() {
         pass_midnight(events_);
-        const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
-            return !e.process.empty() && !e.time.has_value();
-        });
+        const auto untimed = std::find_if(events_.begin(), events_.end(), lacks_time);
         if (times_ascend(events_)) {
             if (is_indexed_ || untimed == events_.end()) return false;
             return check_indices();
@@ -200,9 +198,18 @@ public:
         return sort_by_time();
     }
 
+    /// Whether some event of a client has only its line to place it.
+    [[nodiscard]] bool rests_on_lines() const {
+        return !is_indexed_ && std::any_of(events_.begin(), events_.end(), lacks_time);
+    }
+
 private:
     /// Events are sorted by their time, then by a phase within that time, then by their place before.
     using key = std::tuple<std::optional<event_time>, int, std::size_t>;
+
+    static bool lacks_time(const event_place& e) {
+        return !e.process.empty() && !e.time.has_value();
+    }
 
     static unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
         return unexpected(recorded_error{code, e.line, e.column});
