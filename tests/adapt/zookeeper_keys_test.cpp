@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: BSL-1.0
 //
 // Keys in a ZooKeeper that other programs use as well: names, containers, conditions, sizes and refusals.
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/types.h>
 #include <zookeeper/zookeeper.h>
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/coordination/request.hpp>
 #include <coterie/coordination/transaction.hpp>
 
@@ -17,6 +23,7 @@
 #include "adapt/zookeeper_nodes.hpp"
 #include "adapt/zookeeper_servers.hpp"
 #include "support/catch.hpp"
+#include "support/ports.hpp"
 
 namespace coordination = coterie::coordination;
 namespace test = coterie::test;
@@ -232,7 +239,57 @@ void check_hidden_node(const test::zookeeper_servers& servers, test::zookeeper_n
     CHECK(a.list({.key = "/hides/x"}) == "/hides/x=newer");
 }
 
+/// Carries one connection to a server, until the client has a response. Calls `inspect` before it passes a request on.
+template <class Inspect>
+void relay(int listener, const test::zookeeper_servers& servers, asker& client, Inspect inspect) {
+    using coterie::adapt::detail::descriptor;
+    const descriptor to_client(::accept(listener, nullptr, nullptr));
+    const descriptor to_server = test::bind_loopback(SOCK_STREAM);
+    const std::string server = servers.names();
+    sockaddr_in at{};
+    at.sin_family = AF_INET;
+    at.sin_port = htons(static_cast<std::uint16_t>(std::stoi(server.substr(server.find(':') + 1))));
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    REQUIRE(::connect(to_server.get(), reinterpret_cast<sockaddr*>(&at), sizeof at) == 0);
+    std::array<pollfd, 2> ends{{{to_client.get(), POLLIN, 0}, {to_server.get(), POLLIN, 0}}};
+    while (client.count() == 0) {
+        if (::poll(ends.data(), ends.size(), 10) <= 0) continue;
+        const bool is_request = ends[0].revents != 0;
+        std::string bytes(4'096, '\0');
+        const ssize_t size = ::recv(ends[is_request ? 0 : 1].fd, bytes.data(), bytes.size(), 0);
+        REQUIRE(size > 0);
+        bytes.resize(static_cast<std::size_t>(size));
+        if (is_request) inspect(bytes);
+        REQUIRE(::send(ends[is_request ? 1 : 0].fd, bytes.data(), bytes.size(), 0) == size);
+    }
+}
+
 }  // namespace
+
+// The lost update is the documented limit: a transaction of ZooKeeper can compare only versions.
+TEST_CASE("A condition misses a znode that is recreated just before the transaction arrives") {
+    if (!test::zookeeper_servers::are_installed()) return;
+    const test::zookeeper_servers servers(1);
+    test::zookeeper_nodes other(servers);
+    other.create("/swap", "first");
+    const key_value first = asker(servers).read({.key = "swap"}).keys.at(0);
+
+    const auto listener = test::bind_loopback(SOCK_STREAM);
+    REQUIRE(::listen(listener.get(), 1) == 0);
+    asker a({.servers = test::loopback_address(listener)});
+    const transaction swap{.when = {unchanged(first)}, .then = {put("swap", "late write")}};
+    const std::uint64_t sent = a.send({.what = request::commit, .changes = swap});
+    int recreations = 0;
+    relay(listener.get(), servers, a, [&](const std::string& bytes) {
+        if (!bytes.contains("late write")) return;
+        other.remove("/swap");
+        other.create("/swap", "second");
+        ++recreations;
+    });
+    CHECK(recreations == 1);
+    CHECK(a.wait_for(sent).error == store_errc::none);
+    CHECK(other.get("/swap") == "late write");
+}
 
 TEST_CASE("Keys keep their meaning in a ZooKeeper that other programs use") {
     if (!test::zookeeper_servers::are_installed()) return;

@@ -22,6 +22,7 @@
 #include <coterie/consensus/backup_file.hpp>
 #include <coterie/consensus/restore.hpp>
 #include <coterie/consensus/simulated_state.hpp>
+#include <coterie/consensus/state_store.hpp>
 #include <coterie/consensus/verify.hpp>  // IWYU pragma: keep
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
@@ -144,6 +145,17 @@ struct other_state {
     answer apply(command c) { return value += c; }
     int value = 0;
     COTERIE_FIELDS(value)
+};
+
+struct other_rows {
+    using command = int;
+    using answer = int;
+    answer apply(command c) {
+        rows.put("last", std::to_string(c));
+        return c;
+    }
+    consensus::state_store* store() { return &rows; }
+    simulated_state rows;
 };
 
 struct labelled_ledger : disk_ledger {
@@ -337,6 +349,18 @@ TEST_CASE("a restore refuses another machine, a wrong identity, and a node with 
           backup_errc::not_empty);
     CHECK(files.list(ledger_log) == listed);
     CHECK(rows.rows == stored);
+}
+
+// This is the documented limit: rows are opaque bytes.
+TEST_CASE("a machine without a label accepts the rows of another one") {
+    backed_up_cluster c(1, {});
+    c.write(c.first, 5, c.keys, 10);
+    sim::disk files(rng(1));
+    simulated_state::disk rows;
+    const restored done = restore_to(files, other_rows{{rows, 1}}, c.back_up(c.first));
+    REQUIRE(done.has_value());
+    CHECK(done->cluster_id == c.status(c.first).cluster_id);
+    CHECK_FALSE(rows.rows.empty());
 }
 
 TEST_CASE("a backup that cannot go on says why, and the node goes on") {

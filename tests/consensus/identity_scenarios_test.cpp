@@ -312,6 +312,72 @@ TEST_CASE("a follower that starts from an older copy of its disk is reported and
     CHECK(c.state("b") == commands{1, 2, 3});
 }
 
+// The loss is the documented limit: no running node knows that b has acknowledged the command.
+TEST_CASE("a voter from an older copy of its disk loses a command while the leader is down") {
+    cluster c({"a", "b", "c"});
+    REQUIRE(c.elect("a"));
+    commit(c, "a", {1});
+    const auto restore = c.back_up("b");
+    c.crash("c");
+    commit(c, "a", {2});
+    REQUIRE(c.state("a") == commands{1, 2});
+    c.crash("a");
+    restore();
+    c.start("c");
+    c.run(seconds(20));
+    commit(c, c.leader(), {3});
+    for (const char* name : {"b", "c"}) {
+        CHECK(c.state(name) == commands{1, 3});
+        CHECK(c.count(name, raft_event::log_reverted) == 0);
+    }
+}
+
+// This is the documented limit: only the `cluster` number or the hosts' name tells a copy from its original.
+TEST_CASE("a node of a copied cluster passes for a member of the original") {
+    cluster original({"a", "b", "c"});
+    REQUIRE(original.elect("a"));
+    commit(original, "a", {1});
+    cluster copy({"a", "b", "c"});
+    for (const char* name : {"a", "b", "c"}) {
+        copy.set_disk(name, original.backup(name));
+        copy.start(name);
+    }
+    copy.run(seconds(10));
+    commit(copy, copy.leader(), {9});
+
+    // The copy of c takes the place of the original, and has the latest term.
+    original.crash("a");
+    original.set_disk("c", copy.backup("c"));
+    original.start("c");
+    original.run(seconds(20));
+    CHECK(original.state("b") == commands{1, 9});
+    CHECK(original.count("b", raft_event::other_cluster) == 0);
+}
+
+// Until they meet, the two clusters are the documented limit.
+TEST_CASE("an emptied node with outdated first voters founds a second cluster, until they meet") {
+    cluster c({"a"});
+    c.run(seconds(3));
+    commit(c, "a", {1});
+    for (const char* name : {"b", "c"}) {
+        c.add(name);
+        change(c, change_kind::add_voter, name);
+    }
+    c.isolate("a");
+    c.lose_disk("a");
+    c.run(seconds(10));
+    commit(c, "a", {7});
+    commit(c, c["b"].leader(), {2});
+    CHECK(c.state("a") == commands{7});
+    CHECK(c.state("b") == commands{1, 2});
+    CHECK(c.count("a", raft_event::other_cluster) == 0);
+    c.heal();
+    c.run(seconds(3));
+    CHECK(c.count("a", raft_event::other_cluster) >= 1);
+    CHECK(c.state("a") == commands{7});
+    CHECK(c.state("b") == commands{1, 2});
+}
+
 TEST_CASE("a follower that knows of its loss elects nobody who lacks the lost entries") {
     cluster c({"a", "b", "c"});
     REQUIRE(c.elect("a"));

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include <coterie/consensus/restore.hpp>
 #include <coterie/coordination/client.hpp>
+#include <coterie/coordination/client_options.hpp>
 #include <coterie/coordination/configuration.hpp>
 #include <coterie/coordination/keyspace.hpp>
 #include <coterie/coordination/request.hpp>
@@ -151,6 +153,38 @@ TEST_CASE("after a jump, nobody renews the locks of the backup, and they last un
     s.run_for(seconds(1));
     CHECK(s.last(again).what == acquired);
     CHECK(s.last(again).token > before);
+}
+
+// The repetition is the documented limit: a backup does not know that it was restored before.
+TEST_CASE("tokens repeat if a backup is restored twice, unless the second jump adds the first") {
+    const coordination::keyspace backup;
+    const auto first_token_after = [&](std::uint64_t jump) {
+        scripted_store s;
+        s.keys = backup;
+        REQUIRE(s.keys.skip_revisions(jump));
+        return s.last(s.lock("door")).token;
+    };
+    const std::uint64_t jump = consensus::restore_options().revision_jump;
+    const auto first = first_token_after(jump);
+    CHECK(first_token_after(jump) == first);
+    CHECK(first_token_after(backup.revision() + jump + jump) > first);
+}
+
+// The second holder is the documented limit: the backup lacks the lease, and so the time at which it ends.
+TEST_CASE("a store that restarts without a lease grants its lock while the holder still holds it") {
+    const bool is_restored = GENERATE(false, true);
+    scripted_store before;
+    coordination::keyspace keys = before.keys;
+    const auto held = before.lock("door");
+    if (is_restored) REQUIRE(keys.skip_revisions(consensus::restore_options().revision_jump));
+
+    scripted_store after;
+    after.keys = keys;
+    const auto taken = after.lock("door");
+    CHECK(after.client.holds(taken, after.now));
+    CHECK(before.client.holds(held, before.now));
+    if (is_restored) CHECK(after.last(taken).token > before.last(held).token);
+    CHECK_FALSE(before.client.holds(held, before.now + coordination::client_options().lease.ttl));
 }
 
 TEST_CASE("a lease ends when another cluster renews it, but not when a server names none") {

@@ -155,6 +155,24 @@ TEST_CASE("64-bit tokens and small literals stay as they are") {
     CHECK(token(-1) == ~std::uint64_t{0});
 }
 
+// This is the documented limit: a plain id is a valid token.
+TEST_CASE("small ids that are passed as tokens all fall on one node") {
+    const hash_ring ring = hash_ring::make(four()).value();
+    for (std::uint64_t id = 1; id < 4'000; ++id) REQUIRE(ring.owner(id) == ring.owner(0));
+    check_even([&](std::uint32_t id) { return ring.owner_of_key(id); });
+}
+
+// This is the documented limit: a ring knows nothing of other processes.
+TEST_CASE("rings with different seeds give a key different owners") {
+    const hash_ring ours = hash_ring::make(four()).value();
+    const hash_ring theirs = hash_ring::make(four(), {.seed = 1}).value();
+    int differing = 0;
+    for (int id = 0; id < 4'000; ++id)
+        if (ours.owner_of_key(id) != theirs.owner_of_key(id)) ++differing;
+    // Two independent choices among four nodes differ three times in four.
+    CHECK(differing > 2'000);
+}
+
 TEST_CASE("each option of a ring works alone, and a bad one is named") {
     for (const ring_options options : {ring_options{},
                                        {.copies = 1},

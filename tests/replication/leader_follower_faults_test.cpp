@@ -117,6 +117,81 @@ TEST_CASE("a leader that has lost its disk neither overwrites nor continues the 
     CHECK(c["c"].log() == c["b"].log());
 }
 
+// The loss is the documented limit: a restarted follower does not know which of its entries were committed.
+TEST_CASE("a stale node that is promoted without a failover overwrites restarted followers") {
+    auto c = three_with({"x"});
+    c.set_keeps_applied(false);
+    c.isolate("c");
+    write(c, "a", {"y"});
+    REQUIRE(c.acknowledged("a") == 3);
+    for (const char* name : {"a", "b"}) c.restart(name);
+    c.heal();
+    REQUIRE(c.lead("c", 2).has_value());
+    c.run(seconds(3));
+    for (const char* name : {"a", "b"}) {
+        CHECK(c.state(name) == strings{"x"});
+        CHECK(c.events(name, kind::discarded).at(0).index == 3);
+    }
+}
+
+// The loss is the documented limit: an older copy of a disk looks like a follower that lags.
+TEST_CASE("a failover that counts an older copy of a disk loses an acknowledged entry") {
+    auto c = three_with({"x"});
+    c.set_keeps_applied(false);
+    const auto backup = c.backup("b");
+    c.isolate("c");
+    write(c, "a", {"y"});
+    REQUIRE(c.acknowledged("a") == 3);
+    c.crash("a");
+    c.heal();
+    c.set_disk("b", backup);
+    c.start("b");
+    const std::string leader = c.fail_over(2, {"c", "b"});
+    write(c, leader, {"z"});
+    CHECK(c.state("b") == strings{"x", "z"});
+    CHECK(c.events(leader, kind::log_reverted).empty());
+}
+
+TEST_CASE("followers report what they discard for an asynchronous leader that has lost its disk") {
+    auto c = three_with({"x", "y"}, {.mode = shipping_mode::asynchronous});
+    c.lose_disk("a");
+    REQUIRE(c.lead("a", 2).has_value());
+    write(c, "a", {"p"});
+    for (const char* name : {"b", "c"}) {
+        CHECK(c.state(name) == strings{"p"});
+        CHECK(c.events(name, kind::discarded).at(0).first == 1);
+        CHECK(c.events(name, kind::discarded).at(0).index == 3);
+        CHECK(c.events(name, kind::state_lost).size() == 1);
+    }
+}
+
+// This is the documented limit. Only the `cluster` number tells such leaders from the follower's own.
+TEST_CASE("a follower accepts a copy of its leader, and a foreign leader of ec43dc4") {
+    const bool is_copy = GENERATE(false, true);
+    CAPTURE(is_copy);
+    auto c = three_with({"x"});
+    c.set_host({});
+    c.restart("b");
+    auto other = three_with({"p"});
+    if (is_copy) {
+        for (const char* name : {"a", "b", "c"}) {
+            other.set_disk(name, c.backup(name));
+            other.start(name);
+        }
+    }
+    REQUIRE(other.lead("c", 2).has_value());
+    auto append = other.mail().back();
+    REQUIRE(append.to == "b");
+    if (!is_copy) append = in_version_1(append);
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        c.deliver(append);
+        c.wait(seconds(1));
+    }
+    CHECK(c["b"].epoch() == 2);
+    CHECK(c["b"].leader() == "c");
+    CHECK(c.events("b", kind::other_cluster).empty());
+}
+
 TEST_CASE("two empty nodes found no cluster while a member has not responded") {
     auto c = three_with({"x"});
     c.crash("c");
