@@ -6,6 +6,7 @@
                   fenced block is ```text, that is what it must print.
 ```cpp fragment   only for reading: listed, not compiled. At most --max-fragments of them.
 
+Users copy these blocks, so one that opens a host on sockets must set its `.cluster`.
 The programs are compiled as one translation unit (program_units.py), and each runs in a process of its own.
 """
 
@@ -25,6 +26,8 @@ from program_units import Program, grouped, unit_text
 FENCE = re.compile(r"^```([^\n]*)\n(.*?)^```\s*$", re.MULTILINE | re.DOTALL)
 # A main() of several lines, without its closing brace.
 MAIN = re.compile(r"^int main\([^)]*\) \{\n.*?^(?=\})", re.MULTILINE | re.DOTALL)
+OPENS_HOST = re.compile(r"\basio_host_options\b|(?:_host|host_thread)(?:<[\w:]+>)?::open\(")
+NAMES_CLUSTER = re.compile(r"\.cluster = ")
 # The main() of a unit. It hides its argument from the program that it calls.
 DISPATCHER = """
 template <int (*Main)()> int call_main(char**) { return Main(); }
@@ -63,6 +66,10 @@ def read_page(page):
             snippets.append(Snippet(page, text.count("\n", 0, match.start()) + 1, kind, body))
             previous = snippets[-1] if kind == "cpp" else None
     return snippets
+
+
+def lacks_cluster_name(code: str) -> bool:
+    return OPENS_HOST.search(code) is not None and NAMES_CLUSTER.search(code) is None
 
 
 def joined(programs: list[Program]) -> str:
@@ -132,6 +139,9 @@ def main():
     for snippet in snippets:
         if snippet.kind not in ("cpp", "cpp fragment"):
             print(f"{snippet.place}: unknown kind of block: {snippet.kind}")
+        if lacks_cluster_name(snippet.program.code):
+            print(f"{snippet.place}: opens a host on sockets without naming its .cluster")
+            failed += 1
 
     units = [[snippet] for snippet in programs] if arguments.alone else units_of(programs)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

@@ -33,5 +33,16 @@ class Unit(unittest.TestCase):
         self.assertRegex(broken, r"(?s)does not compile.*page\.md:13:")
 
 
+class ClusterName(unittest.TestCase):
+    def test_each_way_to_open_a_host_needs_the_name(self):
+        for opening in ("adapt::asio_host_options options{", "adapt::host_thread::open({", "encrypted_host::open(io, {",
+                        "adapt::basic_asio_host<adapt::sodium_seal>::open(io, {"):
+            self.assertTrue(snippets.lacks_cluster_name(opening + '.name = "a"}'), opening)
+            self.assertFalse(snippets.lacks_cluster_name(opening + '.name = "a", .cluster = "orders"}'), opening)
+
+    def test_other_programs_need_none(self):
+        self.assertFalse(snippets.lacks_cluster_name("void run(adapt::asio_host& node); sqlite_state::open(path);"))
+
+
 if __name__ == "__main__":
     unittest.main()
