@@ -2,7 +2,7 @@
 //
 // Keys in a ZooKeeper that other programs use as well: names, containers, conditions, sizes and refusals.
 #include <netinet/in.h>
-#include <poll.h>
+#include <poll.h>  // IWYU pragma: keep
 #include <sys/socket.h>
 #include <sys/types.h>
 #include <zookeeper/zookeeper.h>
@@ -251,8 +251,10 @@ void relay(int listener, const test::zookeeper_servers& servers, asker& client, 
     at.sin_port = htons(static_cast<std::uint16_t>(std::stoi(server.substr(server.find(':') + 1))));
     at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     REQUIRE(::connect(to_server.get(), reinterpret_cast<sockaddr*>(&at), sizeof at) == 0);
+    // NOLINTNEXTLINE(misc-include-cleaner): poll.h has them
     std::array<pollfd, 2> ends{{{to_client.get(), POLLIN, 0}, {to_server.get(), POLLIN, 0}}};
     while (client.count() == 0) {
+        // NOLINTNEXTLINE(misc-include-cleaner): poll.h has it
         if (::poll(ends.data(), ends.size(), 10) <= 0) continue;
         const bool is_request = ends[0].revents != 0;
         std::string bytes(4'096, '\0');
