@@ -595,6 +595,69 @@ TEST_CASE(
     CHECK(to_hex(encode(counted<int>())) == "00");
 }
 
+namespace {
+
+struct size {
+    int width = 0;
+    int height = 0;
+    COTERIE_FIELDS(width, height)
+};
+
+struct reordered_size {
+    int width = 0;
+    int height = 0;
+    COTERIE_FIELDS(height, width)
+};
+
+struct user {
+    int id = 0;
+    int visits = 0;
+    COTERIE_FIELDS(id, visits)
+    bool operator==(const user& other) const { return id == other.id; }
+};
+
+/// The two instances are one struct in two processes, which have read different settings.
+template <int Setting>
+struct configured {
+    static inline int setting = Setting;
+
+    std::map<int, int> labels;
+    int zone = setting;
+    COTERIE_FIELDS(labels, zone)
+};
+
+}  // namespace
+
+// The next four cases pin documented limits.
+TEST_CASE("fields: reordered fields of one type exchange their values") {
+    const auto read = decode<reordered_size>(encode(size{.width = 4, .height = 3})).value();
+    CHECK(read.width == 3);
+    CHECK(read.height == 4);
+}
+
+TEST_CASE("fields: plain bytes decode as another type or unit") {
+    CHECK(decode<int>(encode(7U)) == -4);
+    CHECK(decode<std::chrono::seconds>(encode(std::chrono::milliseconds(5))).value().count() == 5);
+}
+
+TEST_CASE("fields: without a hash of its own, a struct is hashed by a field that == ignores") {
+    const user before{.id = 1, .visits = 1};
+    const user after{.id = 1, .visits = 2};
+    REQUIRE((before == after));
+    const coterie::keyed_hash<user> hash;
+    CHECK(hash(before) != hash(after));
+}
+
+TEST_CASE("fields: an undeclared computed default is lost if it is zero, or part of a key") {
+    CHECK(decode<configured<2>>(encode(configured<0>())).value().zone == 2);
+    CHECK(decode<configured<2>>(encode(configured<1>())).value().zone == 1);
+
+    const coterie::detail::key_encoding scope;
+    const auto stored_key = encode(configured<1>());
+    CHECK(encode(configured<2>{.labels = {}, .zone = 1}) != stored_key);
+    CHECK(encode(configured<2>()) == stored_key);
+}
+
 TEST_CASE("every compiler omits the same defaults from a digest") {
     const coterie::detail::digest_encoding scope;
     const auto bytes = [](const auto& x) { return to_hex(coterie::encode(x)); };

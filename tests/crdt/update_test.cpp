@@ -2,6 +2,7 @@
 
 // The functions that users pass to `update`, as they write them, and a restart from an old file.
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -11,8 +12,10 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/anti_entropy.hpp>
+#include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/g_set.hpp>
+#include <coterie/crdt/lww_register.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/crdt/pn_counter.hpp>
@@ -30,6 +33,22 @@ using tags_by_page = crdt::or_map<std::string, tags>;
 using counts = crdt::or_map<std::string, crdt::pn_counter<>>;
 
 constexpr causality::replica_id here{.id = 1, .incarnation = 1}, there{.id = 2, .incarnation = 1};
+
+/// A CRDT of a user, in which one replica counts. It should declare that it is not removable.
+struct own_count {
+    int count = 0;
+    bool is_read = false;
+
+    void merge(const own_count& other) {
+        count = std::max(count, other.count);
+        is_read = is_read || other.is_read;
+    }
+    [[nodiscard]] own_count delta_since(const own_count& /*other*/) const { return *this; }
+    friend bool operator<=(const own_count& a, const own_count& b) {
+        return a.count <= b.count && (!a.is_read || b.is_read);
+    }
+    friend bool operator==(const own_count&, const own_count&) = default;
+};
 
 tags_by_page two_pages(const causality::replica_id& r = here) {
     tags_by_page m;
@@ -130,6 +149,49 @@ TEST_CASE("an update is rolled back if its function returns an error code") {
     CHECK(listed(m) == "home: home;news: news;");
     CHECK(add_and_return(std::error_code()).has_value());
     CHECK(listed(m) == "home: home new;news: news;");
+}
+
+// The next five cases pin documented limits.
+TEST_CASE("an update succeeds if its function discards an error") {
+    crdt::or_map<int, crdt::bounded_counter<>> seats;
+    const auto sell = [](crdt::bounded_counter<>& left) { return left.decrement(here); };
+    CHECK_FALSE(seats.update(here, 1, sell).has_value());
+    CHECK(seats.update(here, 1, [&](crdt::bounded_counter<>& left) { (void)sell(left); })
+              .has_value());
+}
+
+TEST_CASE("copies of the values of two keys remove each other's elements in a merge") {
+    const tags_by_page m = two_pages();
+    tags both = page_of(m, "home");
+    both.merge(page_of(m, "news"));
+    CHECK(both.empty());
+    CHECK(listed(m) == "home: home;news: news;");
+}
+
+TEST_CASE("a change of the result of find_or_default does not reach the map") {
+    counts m;
+    REQUIRE(m.find_or_default("home").increment(here).has_value());
+    CHECK(m.empty());
+}
+
+TEST_CASE("a write under an earlier timestamp is lost, although it comes later") {
+    crdt::lww_register<std::string, int> name;
+    name.assign(there, 10, "ahead");
+    name.assign(here, 9, "later");
+    CHECK(*name.value() == "ahead");
+}
+
+TEST_CASE("a count of a user's own type that restarts after a remove is hidden by an older one") {
+    crdt::or_map<int, own_count> m;
+    const auto count = [](own_count& n) { ++n.count; };
+    for (int i = 0; i < 2; ++i) REQUIRE(m.update(here, 1, count).has_value());
+    auto peer = m;
+    REQUIRE(peer.update(there, 1, [](own_count& n) { n.is_read = true; }).has_value());
+    m.remove(here, 1);
+    REQUIRE(m.update(here, 1, count).has_value());
+    m.merge(peer);
+    // The two old counts have survived the remove, so with the new one there were three.
+    CHECK(m.find_or_default(1).count == 2);
 }
 
 TEST_CASE("an update refuses a value that is no current copy of its own") {

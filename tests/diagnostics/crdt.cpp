@@ -51,6 +51,11 @@ void point_into_a_temporary() {
     (void)map<or_set<point, int>>.find_or_default(7).context();
 }
 
+void ignore_a_lack_of_quota(bounded_counter<int>& seats) {
+    seats.decrement(me);  // warning: nodiscard
+    seats.transfer(me, 2, 1);  // warning: nodiscard
+}
+
 void use_the_arrow_of_a_temporary() {
     (void)map<position>.find(7)->value();  // warning: keep the copy in a variable
     (void)map<position>.find(7)->timestamp();  // warning: keep the copy in a variable

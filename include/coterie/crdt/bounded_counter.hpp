@@ -79,7 +79,8 @@ public:
     /// Takes an amount from the quota of `r`. Returns: the delta.
     ///
     /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that `r` ever took does not fit 64 bits.
-    expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+    [[nodiscard]] expected<bounded_counter, crdt_errc> decrement(const Replica& r,
+                                                                 detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
@@ -95,8 +96,9 @@ public:
     ///
     /// Errors: invalid_amount; not_enough_quota; counter_overflow if all that was ever moved between the two does not
     /// fit 64 bits.
-    expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
-                                                  detail::amount amount) {
+    [[nodiscard]] expected<bounded_counter, crdt_errc> transfer(const Replica& from,
+                                                                const Replica& to,
+                                                                detail::amount amount) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > quota(from)) return unexpected(crdt_errc::not_enough_quota);
