@@ -106,7 +106,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::coordination::client_errc", coordination::client_errc::not_an_answer);
     check_enum("coterie::coordination::server_errc", coordination::server_errc::not_a_request);
     check_enum("coterie::coordination::store_errc", coordination::store_errc::misconfigured, 0);
-    check_enum("coterie::crdt::anti_entropy_errc", crdt::anti_entropy_errc::undecodable_parts);
+    check_enum("coterie::crdt::anti_entropy_errc", crdt::anti_entropy_errc::other_type);
     check_enum("coterie::crdt::crdt_errc", crdt::crdt_errc::function_failed);
     check_enum("coterie::decode_errc", decode_errc::memory_exceeded);
     check_enum("coterie::entropy_errc", entropy_errc::out_of_memory);

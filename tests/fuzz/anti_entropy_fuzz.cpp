@@ -45,7 +45,7 @@ Message without_checksum(reader& r) {
 
 std::uint64_t refused(const crdt::anti_entropy_status& s) {
     return s.refused_unknown_peer + s.refused_never_sent + s.refused_ends_too_early +
-           s.refused_reused_dot + s.refused_parts;
+           s.refused_reused_dot + s.refused_parts + s.refused_other_type;
 }
 
 template <class State>

@@ -79,10 +79,17 @@ public:
     void add_node() {
         const trace::node_id n = world.node_count();
         net_.add(name_of(n), [this, n](host& node) {
+            if (guest_ != nullptr) return std::exchange(guest_, nullptr)(node);
             const auto added = node.add("value", protocol(options));
             REQUIRE(added.has_value());
             on_start(n, node, **added);
         });
+    }
+
+    /// Restarts a node with another program, which runs until the next restart.
+    void run_guest(trace::node_id n, std::function<void(host&)> program) {
+        guest_ = std::move(program);
+        world.restart(n);
     }
 
     [[nodiscard]] replica& at(trace::node_id n) {
@@ -201,6 +208,7 @@ public:
     sim::world world;
 
 private:
+    std::function<void(host&)> guest_;
     sim::host_network net_;
 };
 

@@ -84,9 +84,11 @@ TEST_CASE("the records and messages of a replicator have these bytes, for ever")
             REQUIRE(a.replica.receive("b", sent.message, {}, a.out));
     }
     CHECK(awaited.empty());
-    CHECK(test::is_golden(lines, "replicator_2_golden.txt"));
-    driven_shop next("a");
-    load_golden_shop("replicator_2_golden.txt", next.replica);
+    CHECK(test::is_golden(lines, "replicator_2_typed_golden.txt"));
+    for (const char* file : {"replicator_2_golden.txt", "replicator_2_typed_golden.txt"}) {
+        driven_shop next("a");
+        load_golden_shop(file, next.replica);
+    }
 }
 
 TEST_CASE(
@@ -105,7 +107,9 @@ TEST_CASE(
     exchange::output from_peer;
     shop_protocol::message report{.report = {{.session = 5, .confirmed = {}}}};
     a.replica.start({}, a.out);
-    REQUIRE(a.replica.update(test::view_pages(10), {}, {}, a.out));
+    // Such a peer tells neither its type nor whether it has a disk, and counts as a replica.
+    REQUIRE(a.replica.update(test::view_pages(10), {.replicas = 2}, {}, a.out));
+    CHECK(a.replica.status().waiting == 1);
     for (steady_time now; now < steady_time(std::chrono::seconds(2));
          now += std::chrono::milliseconds(10)) {
         for (const auto& sent : a.step(now).messages) {
@@ -123,6 +127,7 @@ TEST_CASE(
             REQUIRE(a.replica.receive("b", {.exchange = sent.message}, now, a.out));
     }
     CHECK(a.replica.status().is_caught_up);
+    CHECK(a.replica.status().waiting == 0);
     CHECK(peer.state().value.views.find_or_default(0).value() == 13);
     CHECK(peer.state().value.seats.quota(a.replica.own_id()) == 70);
     CHECK(peer.state().handoffs.starts.empty());

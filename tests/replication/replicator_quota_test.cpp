@@ -272,14 +272,54 @@ TEST_CASE("a reclaim that times out names the node that it waits for") {
 
 TEST_CASE("one reclaim frees all nodes from a witness that has never responded") {
     box_offices c;
-    c.at(0).add_peer("x");
+    for (unsigned n = 0; n < 2; ++n) c.at(n).add_peer("x");
     c.settle();
-    c.world.restart(0);
+    for (unsigned n = 0; n < 2; ++n) c.world.restart(n);
     c.settle();
     CHECK(c.quota(0) == 0);
     REQUIRE(c.reclaim(1, "x"));
     c.settle();
     CHECK(c.quota(0) == 100);
+}
+
+TEST_CASE("a reclaim of a mistyped name fails") {
+    box_offices c;
+    c.world.crash(0);
+    c.wait_long();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+        const auto mistyped = c.reclaim(1, "no");
+        REQUIRE_FALSE(mistyped.has_value());
+        CHECK(mistyped.error().reason == "no is no known node");
+        CHECK_FALSE(mistyped.error().is_indeterminate);
+    }
+    REQUIRE(c.reclaim(1, "n0"));
+    CHECK(c.quota(1) == 200);
+}
+
+// The next two cases pin documented limits: in each, 60 seats can be sold twice.
+TEST_CASE("a first node without seeds spends its quota again after a restore in isolation") {
+    shop_cluster c(0);
+    const auto sell = [](int seats) {
+        return [seats](shop& s, replica_id me) { REQUIRE(s.seats.decrement(me, seats)); };
+    };
+    c.add_members(1);
+    c.update(0, [](shop& s, replica_id me) { REQUIRE(s.seats.increment(me, 100)); });
+    const test::disk_image backup = c.back_up(0);
+    c.add_members(1);
+    c.update(0, sell(60), 2);
+    c.world.crash(1);
+    c.restore(0, backup);
+    c.catch_up(0);
+    c.update(0, sell(100));
+}
+
+TEST_CASE("a reclaim reissues what a lost node has spent alone") {
+    box_offices c;
+    c.world.partition({{0}});
+    c.sell(0, 60, 1);
+    c.wait_long();
+    REQUIRE(c.reclaim(1, "n0"));
+    CHECK(c.quota(1) == 200);
 }
 
 TEST_CASE("a reclaim waits for a node that is no peer") {

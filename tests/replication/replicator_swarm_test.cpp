@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Replicators under stops, crashes, partitions, lost disks, restored backups, copied directories and changing peers.
+// A node may also run in memory for a while, or with another type.
 // Each replica equals the model at each update and in the end, and nothing that some disk has kept is lost.
 //
 //   COTERIE_FIRST_SEED=42 COTERIE_TEST_SEEDS=1 replication_fault_tests "replicators equal*"    # one seed again
@@ -19,7 +20,11 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/crdt/fields.hpp>
+#include <coterie/crdt/g_set.hpp>
+#include <coterie/crdt/pn_counter.hpp>
 #include <coterie/replication/follow_members.hpp>
+#include <coterie/replication/replicator.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/latency.hpp>
 #include <coterie/trace/node_id.hpp>
@@ -38,11 +43,18 @@ namespace {
 
 using tally = std::map<std::string, std::uint64_t>;
 
+/// While it has only visits, its bytes decode as a `shop`.
+struct museum {
+    crdt::pn_counter<> visits;
+    crdt::g_set<int> rooms;
+    COTERIE_CRDT_FIELDS(visits, rooms)
+};
+
 class faulty_run {
 public:
     faulty_run(std::uint64_t seed, tally& counts)
         : random_(seed), counts_(&counts), cluster_(0, {}, seed) {
-        cluster_.options.snapshot_after_bytes = std::size_t{100} << below(10);
+        if (below(4) != 0) cluster_.options.snapshot_after_bytes = std::size_t{100} << below(10);
         cluster_.options.exchange.max_deltas = below(2) == 0 ? 4 : 1024;
         if (below(4) == 0) cluster_.options.exchange.max_part_bytes = 500;
         for (unsigned n = 0; n < nodes_; ++n) names_.push_back(shop_cluster::name_of(n));
@@ -75,7 +87,8 @@ private:
 
     unsigned below(unsigned bound) { return static_cast<unsigned>(uniform_below(random_, bound)); }
     bool is_up(unsigned n) {
-        return cluster_.world.program<sim::host>(n) != nullptr && !stopping_.contains(n);
+        return cluster_.world.program<sim::host>(n) != nullptr && !stopping_.contains(n) &&
+               !guests_.contains(n);
     }
     void count(const char* what) { ++(*counts_)[what]; }
 
@@ -85,6 +98,7 @@ private:
             REQUIRE(std::ranges::includes(recovered, on_disk_[n]));
         start_of_[n] = ++starts_;
         stopping_.erase(n);
+        guests_.erase(n);
         on_disk_[n] = recovered;
         note_durable(n, replica.state());
         replica.on_change([this, n](const shop&, const shop& delta) { note_durable(n, delta); });
@@ -108,6 +122,7 @@ private:
     void operate(unsigned n) {
         if (!is_up(n)) return;
         compare(cluster_.state(n));
+        if (cluster_.status(n).exchange.refused_other_type > 0) count("updates after a refusal");
         const int key = static_cast<int>(below(shop_model::keys));
         const bool is_removable = key >= shop_model::first_removable;
         kind what = below(2) == 0 ? kind::count : static_cast<kind>(below(4));
@@ -128,7 +143,10 @@ private:
         };
         const std::size_t replicas = 1 + below(nodes_);
         const auto done = [this, n, number, replicas](const shop_cluster::result& result) {
-            if (!result.has_value()) return count("timeouts");
+            if (!result.has_value()) {
+                if (result.error().reason.ends_with("1 in memory")) count("timeouts for a disk");
+                return count("timeouts");
+            }
             count("acknowledged updates");
             REQUIRE(on_disk_[n].contains(number));
             REQUIRE(holders_[number].size() >= replicas);
@@ -138,7 +156,7 @@ private:
 
     void inject_fault(unsigned n) {
         const unsigned other = (n + 1 + below(nodes_ - 1)) % nodes_;
-        switch (below(16)) {
+        switch (below(18)) {
             case 0: count("crashes"); return cluster_.world.crash(n);
             case 1: count("restarts of all"); return cluster_.restart_all();
             case 2: return cluster_.world.restart(n);
@@ -153,8 +171,42 @@ private:
             case 9:
             case 10:
             case 11: return stop(n);
+            case 12: return run_other_type(n);
+            case 13: return run_in_memory(n);
             default: return cluster_.world.heal();
         }
+    }
+
+    /// Starts a replicator that takes the name of a node, but leaves its directory alone.
+    template <class State, class Prepare>
+    void run_guest(unsigned n, Prepare prepare) {
+        guests_.insert(n);
+        cluster_.run_guest(n, [this, prepare](host& node) {
+            replication::replicator_options options = cluster_.options;
+            options.is_durable = false;
+            auto& replica = *node.add("value", replication::replicator<State>(options)).value();
+            if (follows_swim_)
+                REQUIRE(replication::follow_members(node, replica, {.contacts = names_}));
+            prepare(replica);
+        });
+    }
+
+    /// It passes updates on, but is no holder of any.
+    void run_in_memory(unsigned n) {
+        run_guest<shop>(n, [](const auto& /*replica*/) {});
+    }
+
+    /// Its visit is in no model, and nothing of a shop may reach it.
+    void run_other_type(unsigned n) {
+        // Two of them would be peers of each other.
+        if (!guests_.empty()) return;
+        run_guest<museum>(n, [](auto& replica) {
+            replica.on_change([](const museum& m) { REQUIRE(m.visits.value() == 1); });
+            replica.update(
+                [](museum& m, causality::replica_id me) { return m.visits.increment(me); },
+                {.replicas = 2}, shop_cluster::timeout,
+                [](const shop_cluster::result& result) { REQUIRE_FALSE(result.has_value()); });
+        });
     }
 
     /// The node restarts after its stop, unless a fault comes first.
@@ -220,6 +272,7 @@ private:
     unsigned starts_ = 0;
     std::map<unsigned, unsigned> start_of_;
     std::set<unsigned> stopping_;
+    std::set<unsigned> guests_;
     shop_cluster cluster_;
 };
 
@@ -237,4 +290,6 @@ TEST_CASE("replicators equal a plain model under faults") {
     CHECK(counts["acknowledged updates"] >= 10 * seeds);
     CHECK(counts["handoffs"] >= seeds / 2);
     CHECK(counts["restored backups"] >= seeds / 4);
+    CHECK(counts["updates after a refusal"] >= seeds / 4);
+    CHECK(counts["timeouts for a disk"] >= seeds / 4);
 }

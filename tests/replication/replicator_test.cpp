@@ -62,6 +62,29 @@ TEST_CASE("an update waits for the replicas that it asks for, and stays after it
     CHECK(cluster.converged().items.contains(2));
 }
 
+TEST_CASE("a peer in memory is no replica for a writer with a disk, unless that says so") {
+    const bool counts_memory = GENERATE(false, true);
+    shop_cluster cluster(3, {.counts_memory = counts_memory});
+    cluster.options.is_durable = false;
+    cluster.world.restart(2);
+    cluster.update(0, add_item(1), 2);
+    cluster.update(2, add_item(2), 3);
+
+    const auto on_three = cluster.try_update(0, shop_cluster::change(add_item(3)), 3);
+    REQUIRE(on_three.has_value() == counts_memory);
+    if (!counts_memory) {
+        CHECK(on_three.error().code == call_errc::timed_out);
+        CHECK(on_three.error().reason == "peers that have the update: 1 on disk, 1 in memory");
+    }
+
+    cluster.world.crash(1);
+    const auto on_two = cluster.try_update(0, shop_cluster::change(add_item(4)), 2);
+    CHECK(on_two.has_value() == counts_memory);
+    CHECK(cluster.state(2).items.contains(4));
+    CHECK(cluster.leave(0) ==
+          (counts_memory ? "" : "value: only peers in memory have acknowledged the value"));
+}
+
 TEST_CASE("an update that is repeated on another node waits for the first one's delta") {
     shop_cluster cluster(3);
     const auto order = [](shop& s, replica_id) { s.orders.add(7); };
@@ -185,6 +208,7 @@ TEST_CASE("each option of a replicator works alone, or is refused by name") {
     SET_ALONE(good, peers) = {"absent"};
     SET_ALONE(good, is_durable) = false;
     SET_ALONE(good, takes_over) = false;
+    SET_ALONE(good, counts_memory) = true;
     SET_ALONE(good, catch_up_time) = {};
     SET_ALONE(good, catch_up_time) = test::no_time_limit;
     SET_ALONE(good, relay_delay) = {};

@@ -17,6 +17,7 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/fields.hpp>
+#include <coterie/crdt/g_set.hpp>
 #include <coterie/crdt/or_map.hpp>
 #include <coterie/crdt/pn_counter.hpp>
 #include <coterie/replication/follow_members.hpp>
@@ -54,6 +55,17 @@ struct nested_maps {
     crdt::or_map<int, crdt::bounded_counter<>> seats;
     COTERIE_CRDT_FIELDS(views, seats)
 };
+
+/// Runs a replicator of another type in the place of the node n1.
+template <class State>
+hosted<replication::replicator<State>>& replace_second(auto& cluster) {
+    using protocol = replication::replicator<State>;
+    cluster.world.crash(1);
+    cluster.world.at(1).disk().wipe();
+    cluster.run_guest(
+        1, [&cluster](host& node) { REQUIRE(node.add("value", protocol(cluster.options))); });
+    return *cluster.world.template program<sim::host>(1)->template find<protocol>("value");
+}
 
 using shop_replicator = replication::replicator<shop>;
 
@@ -131,6 +143,49 @@ TEST_CASE("a directory opens with added fields, and is refused untouched with an
     REQUIRE(errors.size() == 2);
     CHECK(to_string(errors[0]).ends_with("it holds another type of value"));
     CHECK(errors[1].code == host_errc::bad_record);
+}
+
+TEST_CASE("a peer with another type is refused on both sides, and is no replica") {
+    // The bytes of 7 in one of these sets are those of -4 in the other.
+    using naturals = crdt::g_set<unsigned>;
+    using integers = crdt::g_set<int>;
+    test::replicator_cluster<naturals> cluster(2);
+    cluster.update(0, [](naturals& set, replica_id) { set.add(7); }, 2);
+    auto& other = replace_second<integers>(cluster);
+    const auto update_other = [&](auto done) {
+        other.update([](integers& set, replica_id) { set.add(1); }, {.replicas = 2},
+                     std::chrono::seconds(5), done);
+    };
+    CHECK_FALSE(cluster.complete(update_other).has_value());
+    const auto alone = cluster.try_update(0, [](naturals& set, replica_id) { set.add(9); }, 2);
+    REQUIRE_FALSE(alone.has_value());
+    CHECK(alone.error().reason == "peers that have the update: 0 on disk, 0 in memory");
+
+    CHECK(std::ranges::equal(cluster.state(0), std::vector{7U, 9U}));
+    CHECK(std::ranges::equal(other.state(), std::vector{1}));
+    CHECK(cluster.status(0).exchange.refused_other_type > 0);
+    CHECK(to_string(other.protocol().status()).find("refused_other_type=") != std::string::npos);
+    CHECK_FALSE(other.protocol().status().is_caught_up);
+
+    cluster.restore(1, {});
+    CHECK(cluster.converged().size() == 2);
+}
+
+TEST_CASE("a peer with an added field is not refused") {
+    test::replicator_cluster<earlier_shop> cluster(2);
+    const auto& later = replace_second<shop>(cluster);
+    cluster.update(
+        0, [](earlier_shop& s, replica_id me) { REQUIRE(s.visits.increment(me, 3)); }, 2);
+    CHECK(later.state().visits.value() == 3);
+}
+
+// This pins a documented limit. The set {0x61} has the bytes of the word "a".
+TEST_CASE("a peer whose codec has no name on the wire matches any type") {
+    using bytes = crdt::g_set<unsigned>;
+    test::replicator_cluster<bytes> cluster(2);
+    const auto& other = replace_second<last_word>(cluster);
+    cluster.update(0, [](bytes& set, replica_id) { set.add(0x61); }, 2);
+    CHECK(other.state().word == "a");
 }
 
 TEST_CASE("a delta above the limit of a record is stored as a snapshot") {

@@ -11,7 +11,9 @@
 
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/versioned_codec.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/lattice.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -45,6 +47,8 @@ struct anti_entropy_message {
     std::uint64_t receiver = 0;  ///< in an answer: the session of the replica that answers
     /// in the place of a delta that is larger than max_part_bytes
     std::optional<anti_entropy_part> part = std::nullopt;
+    /// set by the `versioned_codec` if the sender has another State; the other members are then empty
+    bool has_other_type = false;
 
     friend bool operator==(const anti_entropy_message&, const anti_entropy_message&) = default;
 };
@@ -98,4 +102,25 @@ private:
     // The first two are the bytes of a std::optional. Earlier releases refuse the others.
     static constexpr std::uint8_t answer_kind = 0, delta_kind = 1, part_kind = 2,
                                   acknowledgement_kind = 3;
+};
+
+/// Version 2 has the signature of the State before the message.
+template <coterie::crdt::delta_lattice State>
+    requires coterie::encodable<coterie::crdt::anti_entropy_message<State>>
+struct coterie::versioned_codec<coterie::crdt::anti_entropy_message<State>> {
+    using message = crdt::anti_entropy_message<State>;
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static void encode(writer& w, const message& m, std::uint8_t version) {
+        if (version >= 2) w.bytes(crdt::detail::signature_of_type<State>());
+        codec<message>::encode(w, m);
+    }
+    static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+        if (version < 2) return codec<message>::decode(r);
+        reader type(r.bytes());
+        if (crdt::detail::reads_signature_of<State>(type)) return codec<message>::decode(r);
+        (void)r.raw(r.remaining());
+        return r.result(message{.has_other_type = true});
+    }
 };

@@ -26,6 +26,8 @@ enum class anti_entropy_errc : std::uint8_t {
     too_large,
     /// The parts of a delta do not decode. To do: check that both sides use the same type.
     undecodable_parts,
+    /// The sender replicates another type of value under this name. To do: give each type a name of its own.
+    other_type,
 };
 
 [[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
@@ -36,6 +38,7 @@ enum class anti_entropy_errc : std::uint8_t {
         case anti_entropy_errc::reused_dot: return "one dot identifies two different updates";
         case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
         case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
+        case anti_entropy_errc::other_type: return "peer has another type of value";
     }
     return "unknown anti-entropy error";
 }
@@ -58,8 +61,9 @@ struct anti_entropy_status {
     std::uint64_t refused_parts = 0;  ///< for too_large and undecodable_parts
     /// peers that respond but take no delta, as when their type lacks a field that is set here
     std::uint64_t peers_refusing = 0;
+    std::uint64_t refused_other_type = 0;  ///< messages of peers that have another type of value
 
-    /// Appends a line of name=value pairs. The last three are left out while they are 0.
+    /// Appends a line of name=value pairs. The last four are left out while they are 0.
     void append_to(std::string& out) const;
 
     friend bool operator==(const anti_entropy_status&, const anti_entropy_status&) = default;
@@ -82,6 +86,7 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
     if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);
+    if (refused_other_type != 0) append_field(out, "refused_other_type", refused_other_type);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

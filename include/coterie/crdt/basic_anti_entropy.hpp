@@ -124,6 +124,10 @@ public:
         return static_cast<std::size_t>(status().buffered);
     }
 
+    /// Holds the state back until a peer has responded. Only then does a host know that the peer reads version 2 of the
+    /// messages, which names the type.
+    void run_on(const host_traits& /*host*/) noexcept { exchange_.greet_peers(); }
+
     /// Sends each peer the whole state.
     void start(steady_time now, output& out) {
         exchange_.wake(now);

@@ -92,7 +92,9 @@ public:
     expected<std::uint64_t, crdt::crdt_errc> update(Change&& change, const update_options& options,
                                                     steady_time now, output& out);
     /// Acknowledges an update once it is durable here, however many replicas it has asked for.
-    void stop_waiting(std::uint64_t number, output& out);
+    void stop_waiting(std::uint64_t number, output& out) { abandon_update(number, out); }
+    /// The same. Returns: if the update was waiting for peers, a text that says how many have it on disk and in memory.
+    std::string abandon_update(std::uint64_t number, output& out);
     /// Has no effect, since no update waits for a handoff.
     void catch_up_by(steady_time /*latest*/) noexcept {}
 
@@ -109,9 +111,9 @@ public:
     /// Returns the nodes that must respond before this one may use the quota that it has claimed.
     [[nodiscard]] std::vector<std::string> awaited_nodes() const;
     /// See `replicator_calls::reclaim_quota`. Call it with one result of `ask_peers`, until the text is empty.
-    /// Returns: what it waits for.
-    std::string reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
-                              output& out);
+    /// Returns: what it waits for, or nothing if no node of this name is known.
+    std::optional<std::string> reclaim_quota(const std::string& name, std::uint64_t round,
+                                             steady_time now, output& out);
 
     /// Adds a peer. The node's own name adds none, but tells that each member of the cluster will be a peer.
     void add_peer(const std::string& name);
@@ -279,6 +281,7 @@ private:
     bool is_intact_ = true;
 
     estate estate_;
+    std::set<std::string> given_up_;  // the absent nodes that `reclaim_quota` has removed
     stop_state stop_;
     bool is_ledger_changed_ = false;
     steady_time alone_until_;  // the largest time once it has passed

@@ -29,7 +29,8 @@ public:
     /// Calls `change(state, me)` on the host's thread, and replicates all that it did. `me` is the replica id to use.
     ///
     /// The call completes once the update is durable here, and on as many replicas as the options ask for. If `change`
-    /// returns an error or throws, nothing has changed. An update that times out is not undone.
+    /// returns an error or throws, nothing has changed. An update that times out is not undone, and its reason says how many
+    /// peers have it on disk and in memory.
     template <class Change, class Token>
     auto update(Change change, saturated_nanoseconds timeout, Token&& token) const {
         return update(std::move(change), update_options(), timeout, std::forward<Token>(token));
@@ -83,6 +84,7 @@ public:
     /// Takes the quota of a node that has crashed for good or has lost its disk, once all other nodes have responded.
     ///
     /// What that node has spent without telling any of them can then be spent again. A start that responds keeps its quota.
+    /// Errors: failed, with a reason, if no start of that name is known and this node does not wait for one.
     template <class Token>
     auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {
         return this->make_call(detail::reclaim_call(std::move(node)), timeout,

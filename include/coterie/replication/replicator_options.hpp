@@ -34,6 +34,9 @@ struct replicator_options {
     /// The intervals and limits of the exchange with each peer.
     crdt::anti_entropy_options
         exchange{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    /// Whether a node that stores the value accepts peers in memory, for `update_options::replicas` and for a leave.
+    /// A node in memory always does.
+    bool counts_memory = false;
 
     /// Returns the first option with an invalid value and what was expected, or null.
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
@@ -51,7 +54,7 @@ struct replicator_options {
 /// The options of one update.
 struct update_options {
     /// How many replicas must have the update before it is acknowledged: this one, and direct peers.
-    /// 0 counts as 1.
+    /// 0 counts as 1. On a node that stores the value, peers in memory do not count: see `counts_memory`.
     std::size_t replicas = 1;
     /// How many ready replicas, with this one, a call on a host asks before it makes the change. 0 makes it at once.
     std::size_t read_replicas = 0;

@@ -48,6 +48,9 @@ public:
         options_.max_part_bytes = std::min(options_.max_part_bytes, max_message / 2 + 1);
     }
 
+    /// Makes `tick` probe a peer until that has responded, before it sends the state.
+    void greet_peers() noexcept { greets_ = true; }
+
     [[nodiscard]] std::uint64_t session() const noexcept { return session_; }
     /// Returns the state. Whoever changes it must `buffer` the delta.
     [[nodiscard]] state_type& state() noexcept { return state_; }
@@ -179,6 +182,7 @@ private:
     std::uint64_t next_ = 1;
     std::optional<steady_time> due_;
     anti_entropy_status counts_;  // of messages
+    bool greets_ = false;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -373,6 +373,24 @@ inline void check_signature(reader& r, std::span<const std::byte> expected) noex
     for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
 }
 
+/// Returns the signature of any type that has a codec.
+template <class T>
+[[nodiscard]] std::vector<std::byte> signature_of_type() {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    signature<T>::write(w);
+    return bytes;
+}
+
+/// Reads a signature, and returns whether it describes T, or T with more or fewer trailing fields.
+template <class T>
+[[nodiscard]] bool reads_signature_of(reader& r) {
+    const std::vector<std::byte> bytes = signature_of_type<T>();
+    reader own(bytes);
+    check_tree(own, r);
+    return r.ok();
+}
+
 /// Returns whether a signature has a tag that version 3 of the envelope lacks.
 inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept {
     for (reader r(signature); r.remaining() > 0 && r.ok();) {

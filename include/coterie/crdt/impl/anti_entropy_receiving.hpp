@@ -44,6 +44,7 @@ template <class Peer, class Output>
 std::optional<anti_entropy_errc> delta_exchange<Peer, Output>::fault_of(const Peer* sender,
                                                                         const message& m) const {
     if (sender == nullptr) return error::unknown_peer;
+    if (m.has_other_type) return error::other_type;
     if (m.part.has_value() && !m.part->is_acknowledgement) {
         if (m.up_to < m.since) return error::ends_too_early;
         if (m.part->size > options_.max_state_bytes) return error::too_large;
@@ -68,6 +69,7 @@ unexpected<anti_entropy_errc> delta_exchange<Peer, Output>::refuse(error cause) 
         case error::reused_dot: ++counts_.refused_reused_dot; break;
         case error::too_large:
         case error::undecodable_parts: ++counts_.refused_parts; break;
+        case error::other_type: ++counts_.refused_other_type; break;
     }
     return unexpected(cause);
 }

@@ -28,14 +28,15 @@ void delta_exchange<Peer, Output>::tick(steady_time now, Output& out) {
     for (Peer& p : peers_) {
         if (p.offer != 0) continue;
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
-        if (!p.outgoing.has_value()) {
+        const bool is_unheard = greets_ && !p.session.has_value();
+        if (!p.outgoing.has_value() && !is_unheard) {
             if (p.must_repeat(now) || is_state_due) {
                 repeat(p, now, out);
             } else if (p.is_state_sent()) {
                 send_news(p, now, out);
             }
         }
-        if (!p.is_answer_due() || p.offer != 0) continue;
+        if (!(p.is_answer_due() || is_unheard) || p.offer != 0) continue;
         const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
         if (now >= p.ask_at && !is_repeated_next) {
             p.ask_at = after_interval(now);

@@ -88,17 +88,19 @@ public:
     }
 
     /// The call keeps its place until the update is durable, so `max_calls` bounds the memory behind a stalled disk.
-    static coterie::detail::abandoned abandon(auto& replica, std::uint64_t number,
-                                              steady_time /*now*/, auto& out) {
-        replica.stop_waiting(number, out);
+    coterie::detail::abandoned abandon(auto& replica, std::uint64_t number, steady_time /*now*/,
+                                       auto& out) {
+        holders_ = replica.abandon_update(number, out);
         return coterie::detail::abandoned::in_flight;
     }
+    [[nodiscard]] const std::string& awaited() const noexcept { return holders_; }
 
 private:
     F change_;
     update_options options_;
     read_quorum quorum_;
     std::string peer_;
+    std::string holders_;
 };
 
 /// Its query takes the replicator.
@@ -138,7 +140,10 @@ public:
 
     std::optional<result> poll(auto& replica, steady_time now, auto& out) {
         if (round_ == 0) round_ = replica.ask_peers();
-        awaited_ = replica.reclaim_quota(name_, round_, now, out);
+        const std::optional<std::string> awaited = replica.reclaim_quota(name_, round_, now, out);
+        if (!awaited.has_value())
+            return result(unexpected(error{.reason = name_ + " is no known node"}));
+        awaited_ = *awaited;
         if (!awaited_.empty()) return std::nullopt;
         return result();
     }

@@ -59,7 +59,8 @@ public:
                                      shared& state) {
         reader r(entry.bytes, coterie::detail::stored_limits());
         if (r.boolean()) {
-            if (!has_own_signature(r)) return unexpected("it holds another type of value");
+            if (!crdt::detail::reads_signature_of<State>(r))
+                return unexpected("it holds another type of value");
             stored_.start = r.value<causality::replica_id>();
             const auto witnesses = r.value<std::vector<std::string>>();
             stored_.witnesses = {witnesses.begin(), witnesses.end()};
@@ -123,15 +124,6 @@ private:
         }
         encode_to(w, content);
         return entry;
-    }
-
-    [[nodiscard]] static bool has_own_signature(reader& r) {
-        std::vector<std::byte> bytes;
-        writer w(bytes);
-        crdt::detail::signature<State>::write(w);
-        reader own(bytes);
-        crdt::detail::check_tree(own, r);
-        return r.ok();
     }
 
     std::size_t max_record_;

@@ -55,6 +55,9 @@ public:
     /// These are told to the peers.
     void set_incarnation(std::uint64_t incarnation) noexcept { own_.incarnation = incarnation; }
     void decline_handoffs() noexcept { own_.declines_handoff = true; }
+    void keep_in_memory() noexcept { own_.is_in_memory = true; }
+    /// From now on a peer in memory is no replica. One of 0.3.0 does not tell where it keeps the value, and stays one.
+    void count_only_disks() noexcept { counts_memory_ = false; }
 
     /// Returns the state. Whoever changes it after the start must `publish` the delta.
     [[nodiscard]] shared& state() noexcept { return exchange_.state(); }
@@ -97,11 +100,17 @@ public:
     /// Counts the peers that have come, gone or restarted.
     [[nodiscard]] std::uint64_t peer_changes() const noexcept { return peer_changes_; }
 
-    /// Returns the position that each peer has confirmed, the largest first.
+    /// Returns the position that each peer which is a replica has confirmed, the largest first.
     [[nodiscard]] std::vector<std::uint64_t> confirmed() const;
+    /// Returns a text that says how many peers have confirmed a position, on disk and in memory.
+    [[nodiscard]] std::string describe_holders(std::uint64_t position) const;
     /// Returns whether some node has confirmed this position, even if it is no peer any more.
     [[nodiscard]] bool was_confirmed(std::uint64_t position) const noexcept {
         return most_confirmed_ > 0 && most_confirmed_ >= position;
+    }
+    /// The same, for the nodes that are replicas.
+    [[nodiscard]] bool was_replicated(std::uint64_t position) const noexcept {
+        return most_confirmed_by_replica_ >= position;
     }
     /// The same, for the nodes that store the ledger.
     [[nodiscard]] bool was_ledger_confirmed(std::uint64_t position) const noexcept {
@@ -150,11 +159,14 @@ private:
         return exchange_.next();
     }
 
+    [[nodiscard]] bool counts_as_replica(const link& peer) const noexcept {
+        return counts_memory_ || !peer.start.heard.is_in_memory;
+    }
     void note_peer_change();
     void note_versions();
     expected<void, crdt::anti_entropy_errc> take_exchange(
         link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out);
-    void take_header(link& from, const link_header& header, steady_time now);
+    [[nodiscard]] bool take_header(link& from, const link_header& header, steady_time now);
     void take_report(link& from, const progress_report& report, steady_time now);
     [[nodiscard]] link_header header_for(const link& to) const noexcept;
     [[nodiscard]] steady_time time_to_talk(const link& to) const noexcept;
@@ -195,7 +207,9 @@ private:
     std::uint64_t peer_changes_ = 0;
     std::uint64_t version_ = 1;  // counts the changes of the value
     std::uint64_t most_confirmed_ = 0;
+    std::uint64_t most_confirmed_by_replica_ = 0;
     std::uint64_t most_confirmed_with_ledger_ = 0;
+    bool counts_memory_ = true;
 
     std::chrono::nanoseconds relay_delay_;
     std::deque<held_delta> held_;  // in the order of their arrival

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/expected.hpp>
@@ -69,8 +70,12 @@ struct link_header {
     bool wants_reply = false;
     bool declines_handoff = false;
     bool is_departing = false;  // The sender takes no more deltas, and its value will be gone.
+    bool is_in_memory = false;  // What the sender acknowledges is on no disk.
+    /// The signature of the sender's value. A message with an exchange leaves it out, because a node sends no delta
+    /// before it has accepted a summary, whose message has one.
+    std::vector<std::byte> type{};  // NOLINT(readability-redundant-member-init): or g++ warns
     COTERIE_FIELDS(session, receiver, number, incarnation, level, round, response, offer,
-                   wants_reply, declines_handoff, is_departing)
+                   wants_reply, declines_handoff, is_departing, is_in_memory, type)
 
     friend bool operator==(const link_header&, const link_header&) = default;
 };

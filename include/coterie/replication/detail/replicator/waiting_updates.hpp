@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <span>
 
 #include <coterie/core/detail/platform.hpp>
@@ -28,16 +29,17 @@ public:
         queues_[peers].push_back({number, position});
     }
 
-    /// Returns whether the update was waiting.
-    bool remove(std::uint64_t number) {
+    /// Returns the position of the update, if it was waiting.
+    std::optional<std::uint64_t> remove(std::uint64_t number) {
         for (auto& [peers, queue] : queues_) {
             // NOLINTNEXTLINE(misc-include-cleaner): <algorithm> has it
             const auto found = std::ranges::lower_bound(queue, number, {}, &update::number);
             if (found == queue.end() || found->number != number) continue;
+            const std::uint64_t position = found->position;
             queue.erase(found);
-            return true;
+            return position;
         }
-        return false;
+        return std::nullopt;
     }
 
     /// Calls `done(number)` for each that enough peers have. `confirmed` has their positions, the largest first.

@@ -144,8 +144,10 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
 }
 
 template <crdt::delta_lattice State>
-std::string replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round,
-                                             steady_time now, output& out) {
+std::optional<std::string> replicator<State>::reclaim_quota(const std::string& name,
+                                                            std::uint64_t round, steady_time now,
+                                                            output& out) {
+    if (std::ranges::count(absent_witnesses(), name) > 0) given_up_.insert(name);
     if (mesh_.find_peer(name) == nullptr) remove_peer(name);
     if (has_handed_off()) return "this node is stopping";
     // Only a response shows that the start of a peer is running, and must be spared.
@@ -162,8 +164,11 @@ std::string replicator<State>::reclaim_quota(const std::string& name, std::uint6
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
-    // The node may be a witness without any entry, and the others must learn that it is gone.
-    if (ended.empty() && !running.has_value()) ended.insert({detail::id_of_node(name), 0});
+    if (ended.empty() && !running.has_value()) {
+        if (!given_up_.contains(name)) return std::nullopt;
+        // The node is a witness without any entry, and the others must learn that it is gone.
+        ended.insert({detail::id_of_node(name), 0});
+    }
     detail::ledger entries;
     for (const causality::replica_id& id : ended) {
         if (id == running) continue;
@@ -174,7 +179,7 @@ std::string replicator<State>::reclaim_quota(const std::string& name, std::uint6
     }
     if (!entries.starts.empty()) write_ledger(entries, now, out);
     advance_handoffs(now, out);
-    if (estate_.claims.empty()) return {};
+    if (estate_.claims.empty()) return "";
     const std::vector<std::string> awaited = awaited_nodes();
     return "waits for " + (awaited.empty() ? "its peers" : awaited.front());
 }

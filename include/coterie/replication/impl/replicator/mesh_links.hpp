@@ -16,9 +16,11 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/crdt/anti_entropy_message.hpp>
 #include <coterie/crdt/anti_entropy_status.hpp>
 #include <coterie/crdt/detail/delta_exchange.hpp>
+#include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/detail/replicator/delta_mesh.hpp>
 #include <coterie/replication/detail/replicator/mesh_message.hpp>
@@ -91,9 +93,24 @@ template <crdt::delta_lattice State>
 std::vector<std::uint64_t> delta_mesh<State>::confirmed() const {
     std::vector<std::uint64_t> positions;
     for (const link& p : links())
-        if (!p.has_left) positions.push_back(p.position());
+        if (!p.has_left && counts_as_replica(p)) positions.push_back(p.position());
     std::sort(positions.rbegin(), positions.rend());
     return positions;
+}
+
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::describe_holders(std::uint64_t position) const {
+    std::size_t on_disk = 0;
+    std::size_t in_memory = 0;
+    std::size_t unknown = 0;
+    for (const link& p : links()) {
+        if (p.has_left || p.position() < position) continue;
+        std::size_t& known = p.start.heard.is_in_memory ? in_memory : on_disk;
+        ++(p.has_id() ? known : unknown);
+    }
+    return "peers that have the update: " + std::to_string(on_disk) + " on disk, " +
+           std::to_string(in_memory) + " in memory" +
+           (unknown == 0 ? "" : ", " + std::to_string(unknown) + " of 0.3.0");
 }
 
 template <crdt::delta_lattice State>
@@ -122,7 +139,8 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::st
         send_report(*sender, progress(), out);
         return {};
     }
-    if (m.header.has_value()) take_header(*sender, *m.header, now);
+    if (m.header.has_value() && !take_header(*sender, *m.header, now))
+        return exchange_.refuse(crdt::anti_entropy_errc::other_type);
     if (m.report.has_value()) take_report(*sender, *m.report, now);
     if (m.summary.has_value()) send_state(*sender, *m.summary, now, out);
 
@@ -155,6 +173,8 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
     for (const auto& change : out.events) hold(from, change.event, is_part, now);
     if (is_part && taken.has_value() && from.start.fetched > 0) extend_fetch(now);
     most_confirmed_ = std::max(most_confirmed_, from.position());
+    if (counts_as_replica(from))
+        most_confirmed_by_replica_ = std::max(most_confirmed_by_replica_, from.position());
     if (from.start.speaks == peer_version::second)
         most_confirmed_with_ledger_ = std::max(most_confirmed_with_ledger_, from.position());
     // A node of 0.3.0 waits for this report, to know that it has caught up.
@@ -163,15 +183,19 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
     return taken;
 }
 
+/// Returns false if the peer has another type. It then counts as silent, but gets headers, so that it reports the fault too.
 template <crdt::delta_lattice State>
-void delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
+bool delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
     exchange_.hear_of(from, header.session, now);
     peer_start& start = from.start;
     start.speaks = peer_version::second;
-    if (header.number <= start.heard.number) return;
+    reader type(header.type);
+    if (!header.type.empty() && !crdt::detail::reads_signature_of<State>(type)) return false;
+    if (header.number <= start.heard.number) return true;
     if (header.is_departing && !start.heard.is_departing) start.version = version_;
     if (header.wants_reply) start.is_reply_due = true;
     start.heard = header;
+    return true;
 }
 
 template <crdt::delta_lattice State>
@@ -266,7 +290,8 @@ void delta_mesh<State>::add_headers(output& out) {
         link_header header = header_for(to);
         header.number = ++last_header_;
         header.wants_reply = m.message.header.value_or(header).wants_reply;
-        m.message.header = header;
+        if (!m.message.exchange.has_value()) header.type = crdt::detail::signature_of_type<State>();
+        m.message.header = std::move(header);
     }
 }
 

@@ -36,6 +36,8 @@ void replicator<State>::run_on(const host_traits& host) {
     mesh_.run_on(name_, me_.id + coterie::detail::mix64(host.boot), host.max_message);
     if (host.has_storage && options_.is_durable)
         log_.emplace(host.max_record, options_.snapshot_after_bytes);
+    if (!log_.has_value()) mesh_.keep_in_memory();
+    if (log_.has_value() && !options_.counts_memory) mesh_.count_only_disks();
 }
 
 template <crdt::delta_lattice State>
@@ -198,8 +200,13 @@ std::string replicator<State>::continue_stop(const stop_progress& stop, steady_t
 template <crdt::delta_lattice State>
 std::string replicator<State>::find_unsaved(bool keeps_value, bool is_leaving) const {
     if (keeps_value && (last_update_ == 0 || mesh_.was_confirmed(last_position_))) return {};
-    if (mesh_.was_confirmed(std::max(stop_.position, last_position_)) || state() == State())
-        return {};
+    if (state() == State()) return {};
+    const std::uint64_t position = std::max(stop_.position, last_position_);
+    if (mesh_.was_confirmed(position)) {
+        // After a leave the operator may delete this disk, which must not be the last one with the value.
+        const bool is_saved = !is_leaving || mesh_.was_replicated(position);
+        return is_saved ? "" : "only peers in memory have acknowledged the value";
+    }
 
     // No peer takes over when a whole cluster stops. Then it is enough that no known node lacks anything.
     const std::string lagging = mesh_.find_lagging();

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <type_traits>
 #include <utility>
 
@@ -116,13 +117,15 @@ void replicator<State>::commit(steady_time now, output& out) {
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
+std::string replicator<State>::abandon_update(std::uint64_t number, output& out) {
     const std::uint64_t later_updates = last_update_ - number;
     if (later_updates < peers_wanted_.size()) {
         peers_wanted_[peers_wanted_.size() - 1 - static_cast<std::size_t>(later_updates)] = 0;
-    } else if (waiting_.remove(number)) {
+    } else if (const auto position = waiting_.remove(number)) {
         tell({.acknowledged = number}, out);
+        return mesh_.describe_holders(*position);
     }
+    return {};
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
