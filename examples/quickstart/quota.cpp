@@ -84,6 +84,7 @@ int main(int argc, char** argv) try {
     }
     const auto opened = adapt::host_thread::open({
         .name = argv[1],
+        .cluster = "tickets",
         .listen = argv[2],
         .seeds = {argv + 3, argv + argc},
         .directory = argv[1],
