@@ -27,8 +27,8 @@ std::vector<test::planted> mistakes() {
         return test::planted{what, words{.mistake = m}, words{}, seed};
     };
     return {
-        with(replica_mistakes::id_reused, "a replica id reused after a loss of state", 4),
-        with(replica_mistakes::session_reused, "a session reused after a loss of state", 51),
+        with(replica_mistakes::id_reused, "a replica id reused after a loss of state", 16),
+        with(replica_mistakes::session_reused, "a session reused after a loss of state", 33),
         {"a dropped causal context", replicated_value<test::set_without_context_case>{}, words{},
          1},
     };
