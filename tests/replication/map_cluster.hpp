@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -85,6 +86,7 @@ struct map_application {
         const replication::store_operation<std::string, Value>&)>;
 
     Disk disk;
+    std::deque<replication::store_event<std::string, Value>> events;  // that are not handled yet
     bool is_syncing = false;
     bool holds = false;
     std::chrono::nanoseconds ahead{0};
@@ -299,6 +301,13 @@ public:
     }
     static constexpr hash_key secret{.k0 = 3, .k1 = 4};
 
+protected:
+    // A replica matches results by their order. The result of one operation may cause another one, which must wait for
+    // the rest of the earlier output. So each reaction takes the oldest event of the node, and not the one given.
+    void inspect(const std::string& name, const output& out) override {
+        for (const auto& emitted : out.events) machines_.at(name).events.push_back(emitted.event);
+    }
+
 private:
     /// The store of a machine, whose scans are counted and may fail.
     struct watched_store {
@@ -354,8 +363,10 @@ private:
         return true;
     }
 
-    void react(const std::string& name, map::event& e) override {
+    void react(const std::string& name, map::event& /*latest*/) override {
         machine& m = machines_.at(name);
+        typename map::event e = std::move(m.events.front());
+        m.events.pop_front();
         if (auto* a = std::get_if<answer>(&e)) {
             if (!answers_.emplace(a->request, *a).second) FAIL("two answers have one number");
         } else if (auto* o = std::get_if<replication::store_operation<std::string, Value>>(&e)) {
