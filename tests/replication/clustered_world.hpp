@@ -208,9 +208,8 @@ private:
     // The values count up, and so must their timestamps.
     void write(const cluster& through, int key) {
         const std::uint64_t number = ++last_value_;
-        const replication::write_options durable{.dw = copies / 2 + 1};
-        through.map().write(std::to_string(key), std::to_string(number), durable,
-                            std::chrono::seconds(1), [this, key, number](const auto& result) {
+        through.map().write(std::to_string(key), std::to_string(number), std::chrono::seconds(1),
+                            [this, key, number](const auto& result) {
                                 ++(result.has_value() ? writes : failures);
                                 if (result.has_value())
                                     acknowledged_[key] = std::max(acknowledged_[key], number);

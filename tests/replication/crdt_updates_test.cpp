@@ -4,13 +4,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/channel.hpp>
 #include <coterie/core/fields.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/crdt/g_counter.hpp>
 #include <coterie/crdt/or_set.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/lattice_value.hpp>
@@ -71,6 +74,35 @@ unsigned round_trips(baskets& s, const std::string& node, const fruit_change& ch
     s.settle();
     return hops / 2;
 }
+
+struct increment {
+    bool reads_first = false;
+    COTERIE_FIELDS(reads_first)
+
+    [[nodiscard]] bool needs_quorum() const { return reads_first; }
+    auto operator()(crdt::g_counter<>& counter, const causality::replica_id& me) const {
+        return counter.increment(me);
+    }
+    friend bool operator==(const increment&, const increment&) = default;
+};
+
+/// Counters with default options, on a network that can repeat any datagram at any later time.
+struct counters : test::map_cluster<replication::lattice_value<crdt::g_counter<>, increment>> {
+    counters() : map_cluster({"a", "b", "c"}, 3, {}) { run(std::chrono::seconds(3)); }
+
+    void inspect(const std::string& name, const output& out) override {
+        map_cluster::inspect(name, out);
+        for (const auto& sent : out.messages)
+            if (sent.via == channel::datagram) datagrams.push_back({name, sent.to, sent.message});
+    }
+    void repeat_datagrams() {
+        for (const letter& repeated : std::exchange(datagrams, {})) deliver(repeated);
+        run(std::chrono::seconds(2));
+    }
+    std::uint64_t total() { return read("a", "k", {.r = 3}).value.state().value(); }
+
+    std::vector<letter> datagrams;
+};
 
 }  // namespace
 
@@ -146,4 +178,43 @@ TEST_CASE("a set follows its acknowledged updates through lost and repeated mess
         CHECK_FALSE(s.read("a", key).value.state().contains("pears"));
     }
     CHECK(checked >= 10);
+}
+
+TEST_CASE("a repeated datagram applies no update twice", "[crdt_updates]") {
+    counters s;
+    REQUIRE(s.write("a", "k", {}).result == outcome::ok);
+    SECTION("after a restart") {
+        for (const char* name : {"a", "b", "c"}) s.restart(name);
+        s.run(std::chrono::seconds(1));
+    }
+    SECTION("after more updates than a replica remembers") {
+        const auto early = s.datagrams;
+        for (int i = 0; i < 4100; ++i) REQUIRE(s.write("a", "other", {}).result == outcome::ok);
+        s.datagrams = early;
+    }
+    s.repeat_datagrams();
+    CHECK(s.total() == 1);
+}
+
+TEST_CASE("a counter is exact under repeated datagrams, loss and crashes", "[crdt_updates]") {
+    rng random(test::seed());
+    counters s;
+    const auto any_node = [&random] { return std::string(1, "abc"[uniform_below(random, 3U)]); };
+    std::uint64_t acknowledged = 0;
+    std::uint64_t sent = 0;
+    s.lose_if([&random](const counters::letter&) { return bernoulli(random, 0.02); });
+    for (int round = 0; round < 100; ++round) {
+        const auto id = s.begin_write(any_node(), "k", {.reads_first = bernoulli(random, 0.5)});
+        ++sent;
+        for (int steps = uniform_between(random, 0, 20); steps > 0 && !s.mail().empty(); --steps)
+            s.deliver_next();
+        if (bernoulli(random, 0.3)) s.restart(any_node());
+        s.repeat_datagrams();
+        const auto response = s.answer_to(id);
+        if (response.has_value() && response->result == outcome::ok) ++acknowledged;
+    }
+    s.lose_if({});
+    CHECK(acknowledged >= 50);
+    CHECK(s.total() >= acknowledged);
+    CHECK(s.total() <= sent);
 }

@@ -122,6 +122,61 @@ TEST_CASE("a write to one disk is lost with it", "[lost_updates]") {
     CHECK(write_and_lose_the_disk(2) == "new");
 }
 
+TEST_CASE("an acknowledged write survives a power failure unless it opts out", "[lost_updates]") {
+    const auto write_and_lose_power = [](const write_options& how) {
+        store s(three, 3, {});
+        s.run(3s);
+        s.write("a", "k", "old", {.dw = 3});
+        CHECK(s.write("a", "k", "new", how).result == outcome::ok);
+        for (const std::string& name : three) s.crash(name);
+        for (const std::string& name : three) s.start(name);
+        return text_of(s.read("b", "k"));
+    };
+    CHECK(write_and_lose_power({}) == "new");
+    CHECK(write_and_lose_power({.w = 3}) == "new");
+    CHECK(write_and_lose_power({.is_durable = false}) == "old");
+}
+
+TEST_CASE("a write waits for the syncs of W replicas, which writes share", "[lost_updates]") {
+    store s(three);
+    for (const std::string& name : three) s.hold_syncs(name);
+    const auto first = s.begin_write("a", "first", "new");
+    auto last = first;
+    for (int i = 0; i < 100; ++i) last = s.begin_write("a", std::to_string(i), "new");
+    const auto sync = [&s](const std::string& name) {
+        s.settle();
+        s.finish_sync(name);
+        s.settle();
+    };
+    sync("a");
+    CHECK(!s.answer_to(first).has_value());
+    sync("b");
+    CHECK(s.answer_to(first).value().result == outcome::ok);
+    CHECK(!s.answer_to(last).has_value());
+    sync("a");
+    sync("b");
+    CHECK(s.answer_to(last).value().result == outcome::ok);
+}
+
+TEST_CASE("a backup that starts without is_restored can hide a write for a moment",
+          "[lost_updates]") {
+    store s(three, 3, {});
+    s.run(3s);
+    s.write("a", "k", "old", {.w = 3});
+    const store::store backup = s.disk("b");
+    s.isolate("c");
+    CHECK(s.write("a", "k", "new").result == outcome::ok);
+    s.heal();
+    s.isolate("a");
+    s.crash("b");
+    s.disk("b") = backup;
+    s.start("b");
+    // This is the documented limit: the start looks like any restart.
+    CHECK(text_of(s.read("b", "k")) == "old");
+    s.start("b", 0, s.view(), {.copies = {.is_restored = true}});
+    CHECK(s.read("b", "k").result != outcome::ok);
+}
+
 TEST_CASE("a write that only others hold is lost after the grace", "[lost_updates]") {
     const auto write_while_all_are_away = [](std::chrono::nanoseconds away) {
         auto options = store::plain();

@@ -39,7 +39,7 @@ struct operated_map : small_texts {
 
     void write_all(const std::optional<std::string>& value) {
         for (int i = 0; i < key_count; ++i)
-            REQUIRE(write("a", std::to_string(i), value, {.dw = 2}).result == outcome::ok);
+            REQUIRE(write("a", std::to_string(i), value).result == outcome::ok);
     }
     /// Only a and b get these writes.
     void write_without_c(const std::optional<std::string>& value) {
@@ -98,7 +98,7 @@ TEST_CASE("recipe: a new cluster that serves before all its nodes run", "[recipe
     for (const char* name : {"a", "b", "c"}) s.wipe(name);
     for (const char* name : {"a", "b"})
         s.start(name, 0, s.view(), {.copies = {.is_new_cluster = true}});
-    CHECK(s.write("a", "k", "v", {.dw = 2}).result == outcome::ok);
+    CHECK(s.write("a", "k", "v").result == outcome::ok);
     s.run(seconds(1));
     // The option is for the first start only.
     for (const char* name : {"a", "b"}) s.start(name);

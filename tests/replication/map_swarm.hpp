@@ -287,12 +287,14 @@ private:
             std::max(view.now().replicas(0).size(),
                      view.next() != nullptr ? view.next()->replicas(0).size() : 0);
         const bool is_sloppy = !is_atomic(q.key) && chance(0.1);
+        const bool is_durable = is_atomic(q.key) || chance(0.8);
         const replication::write_options how{
-            .dw = is_atomic(q.key) || chance(0.7) ? static_cast<unsigned>(most / 2 + 1) : 0,
+            .dw = is_durable && chance(0.2) ? static_cast<unsigned>(most / 2 + 1) : 0,
             .is_atomic = is_atomic(q.key) || (!has_siblings && !is_sloppy && chance(0.3)),
-            .is_sloppy = is_sloppy};
+            .is_sloppy = is_sloppy,
+            .is_durable = is_durable};
         q.binds = !is_sloppy &&
-                  (how.dw > 0 || !(has("crash") || has("wrong boot clock") || loses_disks_));
+                  (is_durable || !(has("crash") || has("wrong boot clock") || loses_disks_));
         std::optional<std::string> value;
         if (chance(0.9)) value = q.written = std::to_string(++writes_);
         if constexpr (has_siblings) {

@@ -3,7 +3,7 @@
 
 // A clustered map under the actions of an operator, who follows docs/clustered-map.md.
 //
-// Each operation writes a new key to two disks, and reads an earlier one. No read may miss an acknowledged write.
+// Each operation writes a new key with default options, and reads an earlier one. No read may miss an acknowledged write.
 // In each fourth seed the cluster has moved away from its first ring, whose nodes return with empty disks.
 
 #include <algorithm>
@@ -233,10 +233,9 @@ private:
             read(through, acknowledged_.back());
             read(through, any_of(acknowledged_));
         }
-        through.map().write(key, key, {.dw = 2}, std::chrono::seconds(1),
-                            [this, key](const auto& result) {
-                                if (result) acknowledged_.push_back(key);
-                            });
+        through.map().write(key, key, std::chrono::seconds(1), [this, key](const auto& result) {
+            if (result) acknowledged_.push_back(key);
+        });
     }
 
     void read(const cluster& through, const std::string& key) {

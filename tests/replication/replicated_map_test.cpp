@@ -203,7 +203,7 @@ TEST_CASE("an answer that must be durable waits for the disk", "[replicated_map]
     map_cluster<text> s({"a", "b", "c"});
     for (const char* name : {"a", "b", "c"}) s.hold_syncs(name);
     const auto id = s.begin_write("a", "k", "v", {.w = 2, .dw = 2});
-    const auto quick = s.begin_write("a", "k2", "v", {.w = 3});
+    const auto quick = s.begin_write("a", "k2", "v", {.w = 3, .is_durable = false});
     s.settle();
     CHECK(s.answer_to(quick)->result == outcome::ok);
     CHECK(!s.answer_to(id).has_value());

@@ -430,7 +430,7 @@ private:
         });
     }
     void write(std::size_t n, request q) {
-        replication::write_options how{.w = plan_.w, .dw = plan_.w, .level = plan_.write_level};
+        replication::write_options how{.w = plan_.w, .level = plan_.write_level};
         how.is_sloppy = plan_.what == promise::primaries || plan_.what == promise::arrival;
         if (plan_.what == promise::primaries) how.pw = 2;
         begin(q);

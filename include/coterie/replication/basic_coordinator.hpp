@@ -93,7 +93,7 @@ struct write_options {
     unsigned w = 0;  ///< replicas that must have the value; 0: as `level` says
     /// With `is_sloppy`: the number of answers that must come from replicas of the ring.
     unsigned pw = 0;
-    unsigned dw = 0;  ///< replicas that must have the value on disk
+    unsigned dw = 0;  ///< replicas that must have the value on disk; 0: as `is_durable` says
     quorum::consistency_level level = quorum::consistency_level::quorum;
     /// The write is later than every write that had ended before, whatever the clocks of the nodes say. This costs a
     /// read before the write. An update of a lattice_value reads W replicas anyway, and with this option a majority
@@ -104,6 +104,9 @@ struct write_options {
     bool is_sloppy = false;
     /// The longest time until the answer; 0: coordinator_options::timeout.
     std::chrono::nanoseconds timeout{0};
+    /// Whether a replica counts towards W only once it has synced the value. If false, a crash can lose the
+    /// acknowledged writes of the last replica_options::sync_interval. It has no effect if `dw` is set.
+    bool is_durable = true;
 
     /// Returns the name of the first option that no ring can satisfy and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -161,7 +164,7 @@ struct coordinator_options {
     std::chrono::nanoseconds hint_after = std::chrono::milliseconds(200);
     std::size_t max_requests = 4096;  ///< requests under way; 1 to 65,536
     /// How messages travel. Hundreds of messages at once overflow the datagram socket of a peer. Then take the stream,
-    /// here and in replica_options.
+    /// here and in replica_options. An update that a replica applies always takes the stream.
     channel via = channel::datagram;
 
     /// Returns the name of the first invalid option and what was expected, or null.

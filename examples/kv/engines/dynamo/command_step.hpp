@@ -118,8 +118,8 @@ inline std::optional<std::int64_t> command_time(const coterie::host& node,
 inline coterie::replication::write_options how_to_write(const dynamo_engine_options& o,
                                                         const entry_update& u) {
     return {.w = o.w,
-            .dw = o.syncs ? o.w : 0,
-            .is_atomic = u.what == entry_update::kind::replace && o.r + o.w > o.n};
+            .is_atomic = u.what == entry_update::kind::replace && o.r + o.w > o.n,
+            .is_durable = o.syncs};
 }
 
 }  // namespace kv::dynamo

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/expected.hpp>
@@ -201,7 +202,10 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin
     const unsigned dw = options.dw;
     if (dw > 0 && !demand(q, q.on_disk, dw, 0, options.level, true))
         return unexpected(not_sent::invalid_option);
-    q.answers = {.applied = options.w == 0 || dw < options.w, .durable = dw > 0};
+    if (dw > 0)
+        q.answers = {.applied = options.w == 0 || dw < options.w, .durable = true};
+    else
+        q.answers = {.applied = !options.is_durable, .durable = options.is_durable};
     (void)begin_votes(q, q.votes, q.needs);
     if (dw > 0) (void)begin_votes(q, q.disks, q.on_disk);
     if (q.is_sloppy && !q.votes->failures().empty()) find_candidates(q);
@@ -232,7 +236,9 @@ template <class What>
 void basic_coordinator<Key, Value, Mistakes>::send(request& q, unsigned slot, What&& what,
                                                    output& out) {
     auto& sent = out.messages.emplace_back();
-    sent.via = options_.via;
+    // A datagram may arrive twice, and no replica remembers its requests for ever. A replica could also take one copy
+    // and refuse the other, and a second replica would then apply the update again. A stream delivers at most once.
+    sent.via = q.at == phase::updating ? channel::stream : options_.via;
     sent.to = at(q, slot).name;
     sent.message.request = q.id;
     sent.message.ring = q.ring;
