@@ -110,6 +110,7 @@ set(slow_files
     replication/life_cycle
     replication/long_life
     replication/lost_updates
+    replication/map_absences
     replication/map_operators
     replication/map_recipes
     replication/map_swarm
@@ -163,6 +164,7 @@ set(fault_files
     replication/leader_follower_swarm
     replication/life_cycle
     replication/long_life
+    replication/map_absences
     replication/map_operators
     replication/map_swarm
     replication/replicator_operators

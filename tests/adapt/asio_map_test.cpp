@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// A clustered map on sockets, whose nodes know each other only by seeds.
+// Maps on sockets: nodes that know each other only by seeds, and the name of the cluster in a store.
 
 #include <chrono>
 #include <map>
@@ -12,10 +12,14 @@
 #include <asio/io_context.hpp>
 
 #include <coterie/adapt/asio_host.hpp>
+#include <coterie/adapt/posix_files.hpp>
+#include <coterie/core/hosted.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
+#include <coterie/replication/logged_store.hpp>
 #include <coterie/replication/memory_store.hpp>
+#include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_driver.hpp>
 
 #include "support/catch.hpp"
@@ -67,4 +71,36 @@ TEST_CASE("the empty nodes of a first ring wait for a silent seed", "[slow]") {
     CHECK(reason == awaited);
     start("c");
     CHECK(why_not_ready(std::chrono::seconds(60)).empty());
+}
+
+TEST_CASE("a store belongs to the cluster that its host is named after", "[slow]") {
+    using value = replication::last_writer_wins<std::string>;
+    using map = replication::replicated_map<std::string, value>;
+    using store = replication::logged_store<std::string, value, adapt::posix_files>;
+    const test::temporary_folder folder;
+    const auto why_not_ready_in = [&folder](const std::string& cluster) {
+        adapt::posix_files files;
+        asio::io_context io;
+        const auto node =
+            adapt::asio_host::open(io, {.name = "a", .cluster = cluster, .listen = "127.0.0.1:0"})
+                .value();
+        const auto ring = placement::hash_ring::make({{.name = "a"}}, {.copies = 1});
+        hosted<map>& added = *node->add("map", map(*node, ring.value())).value();
+        const std::string path = (folder.path() / "store").string();
+        added.on_event(replication::store_driver(added, store::open(files, path).value()));
+        std::optional<std::string> reason;
+        node->wait_until_ready(std::chrono::seconds(2), [&](const auto& result) {
+            reason = result.has_value() ? "" : result.error().reason;
+        });
+        while (!reason.has_value()) io.run_one();
+        return *reason;
+    };
+
+    // The default name says nothing about the cluster.
+    const std::string unnamed = adapt::asio_host_options().cluster;
+    CHECK(why_not_ready_in(unnamed).empty());
+    CHECK(why_not_ready_in("orders").empty());
+    CHECK(why_not_ready_in("carts").starts_with("map: the store of this node belongs to another"));
+    CHECK(why_not_ready_in(unnamed).empty());
+    CHECK(why_not_ready_in("orders").empty());
 }

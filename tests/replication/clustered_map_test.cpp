@@ -16,10 +16,13 @@
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/clustered_map.hpp>
+#include <coterie/replication/logged_store.hpp>
+#include <coterie/sim/disk.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
 
 #include "replication/clustered_world.hpp"
+#include "replication/map_cluster.hpp"
 #include "support/catch.hpp"
 #include "support/seed.hpp"
 
@@ -202,7 +205,16 @@ TEST_CASE("recipe: a cluster of plain maps is converted", "[clustered_map]") {
     REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
     c.world.run_for(seconds(1));
     c.write_all("a");
-    // A plain map leaves the same stores, and no records of a manager.
+    // A plain map leaves no records of a manager, and the same stores but for the first ring in their labels.
+    for (const char* name : {"a", "b", "d"}) {
+        c.crash(name);
+        auto store = logged_store<std::string, test::text, sim::disk>::open(
+                         c.world.at(c.id(name)).disk(), "store")
+                         .value();
+        store_label label = store.label();
+        label.first_ring = 0;
+        REQUIRE((store.set_label(label) && store.commit() && store.sync()));
+    }
     c.first_ring = c["a"].view();
     c.map_name = "converted";
     c.wipe("c");
@@ -487,6 +499,31 @@ TEST_CASE("a new node with another first ring stays apart, and the change says s
     c.first_ring = right;
     c.start("d");
     CHECK(error_of(c.wait_for(change)) == "none");
+}
+
+TEST_CASE("a node refuses the store of a cluster with another first ring", "[clustered_map]") {
+    clustered_world other({"a", "b", "c", "d"});
+    other.write_all("a");
+    clustered_world c(three_founders);
+    c.wipe("c");
+    using store = logged_store<std::string, test::text, sim::disk>;
+    const store foreign = [&] {
+        other.crash("c");
+        return store::open(other.world.at(other.id("c")).disk(), "store").value();
+    }();
+    {
+        store copy = store::open(c.world.at(c.id("c")).disk(), "store").value();
+        for (const auto& [place, row] : foreign.keys().all())
+            REQUIRE(copy.put(place.first, place.second, row).has_value());
+        REQUIRE(copy.set_label(foreign.label()).has_value());
+        REQUIRE(copy.commit().has_value());
+        REQUIRE(copy.sync().has_value());
+    }
+    c.start("c");
+    c.world.run_for(seconds(90));
+    CHECK(c.why_not_ready("c").find("belongs to another cluster") != std::string::npos);
+    CHECK(c.store_of("c").keys > 0);
+    CHECK(c.store_of("a").keys == 0);
 }
 
 TEST_CASE("a node joins through a contact when all founders are gone", "[clustered_map]") {

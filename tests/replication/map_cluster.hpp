@@ -326,6 +326,10 @@ private:
         }
         auto set_mark(std::uint64_t n) const { return m->disk.keys().set_mark(n); }
         auto mark() const { return m->disk.keys().mark(); }
+        auto set_label(const replication::store_label& label) const {
+            return m->disk.keys().set_label(label);
+        }
+        auto label() const { return m->disk.keys().label(); }
         auto commit() const { return m->disk.keys().commit(); }
         auto sync() const { return m->disk.keys().sync(); }
         std::vector<std::uint64_t> drop_damaged() const

@@ -116,6 +116,7 @@ TEST_CASE("options of a replica") {
     SET_ALONE(good, page_bytes) = test::no_size_limit;
     SET_ALONE(good, scan_rate) = 1;
     SET_ALONE(good, scan_rate) = test::no_size_limit;
+    SET_ALONE(good, cluster) = "orders";
     test::check_good(good, [](const replica_options& o) { outage({.copies = o}); });
 
     SET_ALONE(bad, grace) = nanoseconds(-1);
@@ -188,6 +189,7 @@ TEST_CASE("options of a write") {
     SET_ALONE(good, is_sloppy) = true;
     SET_ALONE(good, timeout) = milliseconds(500);
     SET_ALONE(good, timeout) = test::no_time_limit;
+    SET_ALONE(good, is_durable) = false;
     test::check_good(good, [](const write_options& o) {
         test::small_texts s({"a", "b", "c"});
         s.isolate("c");

@@ -42,7 +42,7 @@ public:
         auto opened = real::open("copies", options);
         if (!opened.has_value()) return false;
         real_.emplace(*std::move(opened));
-        now_ = {.keys = {}, .mark = mark()};
+        now_ = {.keys = {}, .mark = mark(), .label = label()};
         const auto note = [this](std::uint64_t token, const std::string& key, const Value&) {
             return now_.keys.try_emplace({token, key}).second;
         };
@@ -88,6 +88,11 @@ public:
         next_.mark = n;
         return file().set_mark(n);
     }
+    [[nodiscard]] replication::store_label label() { return file().label(); }
+    result set_label(const replication::store_label& label) {
+        next_.label = label;
+        return file().set_label(label);
+    }
     std::vector<std::uint64_t> drop_damaged() {
         std::vector<std::uint64_t> tokens = file().drop_damaged();
         std::erase_if(next_.keys,
@@ -110,6 +115,7 @@ private:
     struct content {
         std::map<std::pair<std::uint64_t, std::string>, stored> keys;
         std::uint64_t mark = 0;
+        replication::store_label label;
 
         friend bool operator==(const content&, const content&) = default;
     };

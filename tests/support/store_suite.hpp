@@ -133,6 +133,23 @@ void check_store(Store store, std::uint64_t seed, Reopen reopen) {
         REQUIRE(content_of(store) == changes.content);
     }
 
+    // The label is a part of a batch, and outlives later batches and syncs.
+    CHECK(store.label() == replication::store_label());
+    const auto time = causality::hybrid_timestamp::from_word;
+    const replication::store_label label{.cluster_name = 1,
+                                         .first_ring = 2,
+                                         .served = time(3),
+                                         .repaired = time(4),
+                                         .purgeable = time(5)};
+    REQUIRE(store.set_label(label).has_value());
+    for (const int batches : {1, 4000}) {
+        for (int i = 0; i < batches; ++i) REQUIRE(changes.write(store).has_value());
+        REQUIRE(store.sync().has_value());
+        store = reopen(std::move(store));
+        CHECK(store.label() == label);
+        REQUIRE(content_of(store) == changes.content);
+    }
+
     // A part of the ring, and no more of it than asked for.
     const std::uint64_t middle = std::uint64_t{1} << 62;
     std::size_t seen = 0;

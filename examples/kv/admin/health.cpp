@@ -95,7 +95,8 @@ health check_replicas(const node_view& known, const std::vector<node_view>& node
     std::uint64_t storing = 0;
     for (const std::string& name : split_names(known.text("nodes"))) {
         const auto node = std::ranges::find(nodes, name, &node_view::name);
-        if (node == nodes.end() || (!node->silence.empty() && node->state != "alive"))
+        if (node == nodes.end() || (!node->silence.empty() && node->state != "alive") ||
+            node->number("store_refused") > 0)
             ++down;
         else if (!node->has_full_disk())
             ++storing;

@@ -202,11 +202,14 @@ private:
     }
     [[nodiscard]] host_traits traits() const override {
         const std::size_t most = network_.options().max_message;
+        const std::string_view cluster = network_.options().cluster;
+        const bool is_named = cluster != asio_host_options().cluster;
         return {.boot = boot(),
                 .max_message = most,
                 .limits = coterie::detail::limits_for_messages(most),
                 .max_calls = network_.options().max_calls,
-                .has_real_time = true};
+                .has_real_time = true,
+                .cluster = is_named ? cluster : std::string_view()};
     }
     void append_status(std::string& out) const override { network().append_to(out); }
     void take_members(const std::string& protocol_name, std::vector<std::string>&& names) override {

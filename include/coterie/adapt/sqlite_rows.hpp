@@ -28,6 +28,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/replication/store_operation.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
@@ -121,6 +122,10 @@ public:
     int put(std::uint64_t number, std::span<const std::byte> key, std::span<const std::byte> value);
     int erase(std::uint64_t number, std::span<const std::byte> key);
     int set_mark(std::uint64_t mark);
+    /// Sets the label of a store. Requires: the file has a mark, or gets one in this transaction.
+    int set_label(const replication::store_label& label) {
+        return write_metadata(label_row, encode(label));
+    }
     /// Adds an element to a list, under the next number. Removes the elements with a number up to `last`.
     int add_recent(std::uint64_t number, std::span<const std::byte> what) {
         return write_recent(recent_put_, number, what);
@@ -138,6 +143,8 @@ public:
     int each_recent(Visit visit);
     /// Returns the mark that the file had when it was opened.
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
+    /// Returns the label that the file had when it was opened.
+    [[nodiscard]] const replication::store_label& label() const noexcept { return label_; }
 
     /// Returns an error that says that the content of the file makes no sense.
     [[nodiscard]] unexpected<sqlite_error> damaged(std::string detail) const {
@@ -160,6 +167,9 @@ private:
     static constexpr int store_application = 0x636F'7465;
     static constexpr int version = 1;
     static constexpr std::size_t sum_bytes = 4;
+    // The rows of the table `mark`. Releases up to 0.3.0 read only the first.
+    static constexpr std::int64_t mark_row = 1;
+    static constexpr std::int64_t label_row = 2;
     static constexpr std::array tables = {
         "CREATE TABLE copies (token INTEGER NOT NULL, key BLOB NOT NULL, value BLOB "
         "NOT NULL, PRIMARY KEY (token, key)) WITHOUT ROWID",
@@ -193,6 +203,7 @@ private:
         return write_recent(recent_set_, number, what);
     }
     int write_recent(statement& s, std::uint64_t number, std::span<const std::byte> what);
+    int write_metadata(std::int64_t id, std::span<const std::byte> what);
     // A write that has read a changed page may have hidden the damage, and must be rolled back.
     int after_write(int result) {
         return file_->checksums().has_mismatch() ? SQLITE_CORRUPT : result;
@@ -202,6 +213,7 @@ private:
     bool is_trusted();
     outcome verify_rows(const sqlite_options& options, version_check is_newer);
     outcome verify_at_open(const sqlite_options& options, version_check is_newer);
+    outcome read_metadata();
     outcome prepare_all();
     [[nodiscard]] unexpected<sqlite_error> fail(int result) const { return file_->fail(result); }
 
@@ -217,6 +229,7 @@ private:
     std::vector<std::byte> found_key_;
     std::vector<std::byte> row_;
     std::uint64_t mark_ = 0;
+    replication::store_label label_;
     bool is_row_damaged_ = false;
     detail::damaged_places damaged_;
     bool is_broken_ = false;  // The damage goes beyond single rows.
@@ -329,11 +342,17 @@ inline int sqlite_rows::erase(std::uint64_t number, std::span<const std::byte> k
 }
 
 inline int sqlite_rows::set_mark(std::uint64_t mark) {
-    std::array<std::byte, sum_bytes + 8> row{};
-    coterie::detail::store<std::endian::little>(mark, row.data() + sum_bytes);
-    coterie::detail::store<std::endian::little>(crc32c(std::span(row).subspan(sum_bytes)),
-                                                row.data());
-    mark_put_.bind(1, row);
+    std::array<std::byte, 8> bytes{};
+    coterie::detail::store<std::endian::little>(mark, bytes.data());
+    return write_metadata(mark_row, bytes);
+}
+
+inline int sqlite_rows::write_metadata(std::int64_t id, std::span<const std::byte> what) {
+    row_.resize(sum_bytes + what.size());
+    coterie::detail::store<std::endian::little>(crc32c(what), row_.data());
+    std::copy(what.begin(), what.end(), row_.begin() + sum_bytes);
+    mark_put_.bind(1, id);
+    mark_put_.bind(2, row_);
     return after_write(mark_put_.run());
 }
 
@@ -432,16 +451,27 @@ inline auto sqlite_rows::verify_at_open(const sqlite_options& options, version_c
     if (!damaged_.empty()) return damaged("a row that does not match its checksum");
     if (file_->version() == 0 && each_recent([](auto, auto) { return true; }) != SQLITE_DONE)
         return damaged("a change that does not match its checksum");
+    return read_metadata();
+}
 
-    statement mark = file_->prepare("SELECT value FROM mark NOT INDEXED");
-    const int result = mark.step();
-    if (result == SQLITE_DONE) return {};
-    if (result != SQLITE_ROW) return file_->fail();
-    const auto row = mark.blob(0);
-    if (row.size() != sum_bytes + 8 || coterie::detail::load<std::uint32_t, std::endian::little>(
-                                           row.data()) != crc32c(row.subspan(sum_bytes)))
-        return damaged("a metadata row that does not match its checksum");
-    mark_ = coterie::detail::load<std::uint64_t, std::endian::little>(row.data() + sum_bytes);
+inline auto sqlite_rows::read_metadata() -> outcome {
+    statement all = file_->prepare("SELECT value FROM mark NOT INDEXED");
+    int result = all.step();
+    for (std::int64_t id = mark_row; result == SQLITE_ROW; ++id, result = all.step()) {
+        const auto row = all.blob(0);
+        const auto what = row.subspan(std::min(sum_bytes, row.size()));
+        if (what.size() < 8 || (id == mark_row && what.size() != 8) ||
+            coterie::detail::load<std::uint32_t, std::endian::little>(row.data()) != crc32c(what))
+            return damaged("a metadata row that does not match its checksum");
+        if (id == mark_row) {
+            mark_ = coterie::detail::load<std::uint64_t, std::endian::little>(what.data());
+            continue;
+        }
+        const auto label = decode<replication::store_label>(what);
+        if (!label.has_value()) return unsupported("the label of the store");
+        label_ = *label;
+    }
+    if (result != SQLITE_DONE) return file_->fail();
     return {};
 }
 
@@ -455,7 +485,7 @@ inline auto sqlite_rows::prepare_all() -> outcome {
          {&begin_, "BEGIN IMMEDIATE"},
          {&put_, "INSERT OR REPLACE INTO copies VALUES (?, ?, ?)"},
          {&erase_, "DELETE FROM copies WHERE token = ? AND key = ?"},
-         {&mark_put_, "INSERT OR REPLACE INTO mark VALUES (1, ?)"},
+         {&mark_put_, "INSERT OR REPLACE INTO mark VALUES (?, ?)"},
          {&recent_put_, "INSERT INTO recent VALUES (?, ?)"},
          {&recent_set_, "INSERT OR REPLACE INTO recent VALUES (?, ?)"},
          {&recent_find_, "SELECT value FROM recent WHERE id = ?"},

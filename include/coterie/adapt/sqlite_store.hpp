@@ -73,10 +73,15 @@ public:
     expected<void, store_errc> put(std::uint64_t token, const Key& key, const stored<Value>& what);
     expected<void, store_errc> erase(std::uint64_t token, const Key& key);
     expected<void, store_errc> set_mark(std::uint64_t n) {
-        next_mark_ = n;
+        next_head_.mark = n;
         return {};
     }
-    [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
+    [[nodiscard]] std::uint64_t mark() const noexcept { return head_.mark; }
+    expected<void, store_errc> set_label(const replication::store_label& label) {
+        next_head_.label = label;
+        return {};
+    }
+    [[nodiscard]] replication::store_label label() const noexcept { return head_.label; }
     expected<void, store_errc> commit();
     template <class Visit>
     expected<void, store_errc> scan(std::uint64_t first, std::uint64_t last, const Key* after,
@@ -111,13 +116,20 @@ private:
         bool is_synced = false;
     };
     using entries = std::map<place, entry, order>;
+    /// What the store keeps beside its keys.
+    struct head {
+        std::uint64_t mark;
+        replication::store_label label;
+
+        friend bool operator==(const head&, const head&) = default;
+    };
 
     sqlite_store(sqlite_rows rows, const sqlite_options& options)
         : rows_(std::move(rows)),
           options_(options),
-          synced_mark_(rows_.mark()),
-          mark_(synced_mark_),
-          next_mark_(mark_) {}
+          synced_head_{rows_.mark(), rows_.label()},
+          head_(synced_head_),
+          next_head_(head_) {}
 
     /// Returns less than 0 if `a` comes before `b` in the order of SQLite.
     template <class A, class B>
@@ -180,6 +192,11 @@ private:
     void note_damage();
     view list_unsynced();
     void note_size(const place& at, std::size_t size);
+    int write_head() {
+        const int result = rows_.set_mark(head_.mark);
+        if (result != SQLITE_OK || head_.label == synced_head_.label) return result;
+        return rows_.set_label(head_.label);
+    }
     expected<void, store_errc> compact();
 
     sqlite_rows rows_;
@@ -196,9 +213,9 @@ private:
     std::uint64_t pass_covers_ = 0;  // the last list when it began
     std::uint64_t unneeded_ = 0;     // lists up to this one
     std::vector<change> batch_;
-    std::uint64_t synced_mark_;
-    std::uint64_t mark_;
-    std::uint64_t next_mark_;
+    head synced_head_;
+    head head_;
+    head next_head_;
     bytes key_;
     detail::decoded_rows<stored<Value>> decoded_;
     std::optional<place> damaged_;     // the row at which the last failed call has stopped
@@ -291,9 +308,9 @@ auto sqlite_store<Key, Value>::commit() -> expected<void, store_errc> {
     if (unsynced_bytes_ > options_.max_unsynced_bytes) room = sync();
     if (room.has_value()) {
         for (change& c : batch_) apply(std::move(c));
-        mark_ = next_mark_;
+        head_ = next_head_;
     }
-    next_mark_ = mark_;
+    next_head_ = head_;
     batch_.clear();
     return room;
 }
@@ -410,7 +427,7 @@ auto sqlite_store<Key, Value>::compact() -> expected<void, store_errc> {
         result = e.row.has_value() ? rows_.put(at.token, at.key, view_of(e.row))
                                    : rows_.erase(at.token, at.key);
     }
-    if (result == SQLITE_OK) result = rows_.set_mark(mark_);
+    if (result == SQLITE_OK) result = write_head();
     if (result == SQLITE_OK) result = rows_.drop_recent(last_list_);
     if (result == SQLITE_OK) result = rows_.drop_free_pages();
     if (result == SQLITE_OK) result = rows_.commit();
@@ -423,7 +440,7 @@ auto sqlite_store<Key, Value>::compact() -> expected<void, store_errc> {
     recent_.clear();
     unsynced_bytes_ = listed_bytes_ = 0;
     first_list_ = last_list_ + 1;
-    synced_mark_ = mark_;
+    synced_head_ = head_;
     is_passing_ = false;
     (void)rows_.empty_log();  // The changes are durable also if this fails.
     return {};
@@ -433,7 +450,7 @@ auto sqlite_store<Key, Value>::compact() -> expected<void, store_errc> {
 // after it.
 template <encodable_with_default Key, replication::replicated_value Value>
 auto sqlite_store<Key, Value>::sync() -> expected<void, store_errc> {
-    if (unsynced_.empty() && mark_ == synced_mark_) return {};
+    if (unsynced_.empty() && head_ == synced_head_) return {};
     // A compaction moves every recent entry, so it must free enough for each one. If it fails, for example for lack of
     // room, the changes are appended as usual.
     if (has_dropped_ || freed_bytes_ >= std::max(std::size_t{1} << 20, 256 * recent_.size())) {
@@ -448,7 +465,7 @@ auto sqlite_store<Key, Value>::sync() -> expected<void, store_errc> {
         listed = list.size();
         result = rows_.add_recent(last_list_ + 1, list);
     }
-    if (result == SQLITE_OK && mark_ != synced_mark_) result = rows_.set_mark(mark_);
+    if (result == SQLITE_OK && head_ != synced_head_) result = write_head();
 
     // A pass is faster than what is added meanwhile.
     const auto from = !is_passing_          ? recent_.end()
@@ -474,7 +491,7 @@ auto sqlite_store<Key, Value>::sync() -> expected<void, store_errc> {
     if (!unsynced_.empty()) ++last_list_;
     unsynced_.clear();
     unsynced_bytes_ = 0;
-    synced_mark_ = mark_;
+    synced_head_ = head_;
     first_list_ = std::max(first_list_, drops + 1);
     listed_bytes_ += listed;
     if (is_passing_ && to == recent_.end()) {

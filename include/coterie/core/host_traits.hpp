@@ -38,6 +38,8 @@ struct host_traits {
     /// Whether time passes by itself, unlike in a simulation. Only then may a protocol's output depend on how far
     /// another thread has come.
     bool has_real_time = false;
+    /// The name that the user has given to the cluster; empty if there is none. It is valid as long as the host.
+    std::string_view cluster{};  // NOLINT(readability-redundant-member-init): or g++ warns
 };
 
 /// The stages of a graceful stop, in their order. All protocols of a host go through each of them together.

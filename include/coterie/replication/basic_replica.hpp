@@ -50,8 +50,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// Times and limits of a replica.
 struct replica_options {
-    /// How long a deletion is remembered. Every replica must be repaired within this time. Otherwise it brings the key
-    /// back.
+    /// How long a deletion is remembered. A replica that has not been repaired within this time, while the others have
+    /// deleted keys, refuses its store.
     std::chrono::nanoseconds grace = std::chrono::hours(240);
     /// The largest number of operations that wait for the store, and of answers that wait for a sync.
     std::size_t max_waiting = 65'536;
@@ -67,7 +67,8 @@ struct replica_options {
 
     // Comparing its keys with other replicas.
     /// The time in which each range is compared once with each other replica. 0: never. Then the replica takes its
-    /// store to be complete, whatever became of its disk, and can get no range of a changing ring.
+    /// store to be complete, whatever became of its disk, and can get no range of a changing ring. It is shortened to a
+    /// quarter of `grace`, but not to less than a second.
     std::chrono::nanoseconds compare_interval = std::chrono::minutes(1);
     /// Comparisons at a time, of ranges that are not complete; > 0.
     std::size_t max_comparisons = 8;
@@ -89,7 +90,7 @@ struct replica_options {
 
     // Starting with another disk.
     /// Whether the store comes from a backup. Then the replica refuses reads until it has copied what it lacks, as with
-    /// a new disk. It overrides `is_new_cluster`. Set it back afterwards.
+    /// a new disk. It overrides `is_new_cluster`, and admits a store of another cluster. Set it back afterwards.
     bool is_restored = false;
     /// The time that a replica with a new disk waits before it takes its copies for complete. A write that its old disk
     /// has acknowledged must end in this time, so make it the longest timeout of any write. A new cluster does not wait.
@@ -100,6 +101,10 @@ struct replica_options {
     std::size_t page_bytes = std::size_t{1} << 20;
     /// Bytes a second that the background scan reads; > 0. The first scan after a start has no such limit.
     std::size_t scan_rate = std::size_t{1} << 20;
+
+    /// The name of the cluster, which the store records. A store with another name is refused. Empty: the name that the
+    /// host was given, if any. Only the constructor reads it.
+    std::string_view cluster{};  // NOLINT(readability-redundant-member-init): or g++ warns
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -163,6 +168,10 @@ struct replica_status {
     std::uint64_t ready_for = 0;
     /// Milliseconds by which the wall clock differs from the time of its peers; 0 while they agree.
     std::uint64_t clock_error = 0;
+    /// 1 if the replica refuses its store, which is outdated or of another cluster. `wait_until_ready` says which.
+    std::uint64_t store_refused = 0;
+    /// 1 if the store keeps no label, so that the replica cannot tell whether it must refuse it.
+    std::uint64_t store_unchecked = 0;
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
@@ -194,6 +203,8 @@ struct replica_status {
         append_field(out, "needs_ring", needs_ring);
         append_field(out, "ready_for", ready_for);
         append_field(out, "clock_error", clock_error);
+        append_field(out, "store_refused", store_refused);
+        append_field(out, "store_unchecked", store_unchecked);
     }
 };
 
@@ -262,10 +273,11 @@ public:
     /// Returns the secret that `carry_out` needs.
     [[nodiscard]] const hash_key& secret() const noexcept { return identity_.secret; }
 
-    /// Adds the host's boot number to its own, and takes the limits of its messages.
+    /// Adds the host's boot number to its own, and takes the limits of its messages and the name of its cluster.
     void run_on(const host_traits& host) noexcept {
         identity_.boot += coterie::detail::mix64(host.boot);
         limits_ = detail::payload_limits(host);
+        name_cluster(host.cluster);
     }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out);
@@ -293,7 +305,22 @@ private:
         question,
         reindex,
         scan,
+        label,
         other
+    };
+    /// Whether the store may be used: see impl/leaderless/replica_label.hpp.
+    enum class standing : std::uint8_t {
+        usable,
+        unread,
+        catching_up,  // It compares and copies keys, but serves no client.
+        awaiting_reports,
+        outdated,
+        of_other_cluster
+    };
+    /// The last report of a peer.
+    struct peer_report {
+        steady_time received;
+        causality::hybrid_timestamp repaired;
     };
 
     /// What an operation is for.
@@ -428,10 +455,38 @@ private:
     [[nodiscard]] bool may_have_old_view() const noexcept {
         return is_serving_paused_ || view_.number() < needed_ring_;
     }
+    /// Returns whether no key may enter or leave the store.
+    [[nodiscard]] bool is_paused() const noexcept {
+        return may_have_old_view() || is_store_withheld();
+    }
     void on_mark(std::uint64_t mark);
     bool judge_mark(steady_time now, output& out);
     void update_mark(bool is_complete, output& out);
     void tell_ready(output& out);
+
+    void name_cluster(std::string_view name) noexcept {
+        if (label_.cluster_name == 0 && !name.empty()) label_.cluster_name = number_of(name);
+    }
+    [[nodiscard]] bool is_store_withheld() const noexcept {
+        return standing_ != standing::usable && standing_ != standing::catching_up;
+    }
+    [[nodiscard]] expected<void, error> store_verdict() const noexcept;
+    [[nodiscard]] std::string why_store_not_usable(steady_time now) const;
+    [[nodiscard]] std::chrono::milliseconds longest_absence() const noexcept;
+    [[nodiscard]] causality::hybrid_timestamp purgeable() const noexcept;
+    [[nodiscard]] causality::hybrid_timestamp repaired_to_report() const noexcept;
+    [[nodiscard]] causality::hybrid_timestamp repaired_in_ring() const;
+    [[nodiscard]] bool has_just_reported(const std::string& peer, steady_time now) const;
+    [[nodiscard]] std::string find_unreported_peer(steady_time now) const;
+    void on_label(const std::optional<store_label>& found, steady_time now, output& out);
+    void review_store(steady_time now, output& out);
+    void judge_absence(steady_time now);
+    void note_repairs(steady_time now);
+    void advance_purgeable(steady_time now);
+    void write_label(output& out);
+    void send_report(const std::string& to, std::uint64_t request, output& out);
+    bool take_report(const address& from, const message& m, steady_time now, output& out);
+    bool admits(const address& peer, steady_time now, output& out);
 
     store_identity<Key> identity_;
     replica_options options_;
@@ -482,6 +537,24 @@ private:
     bool is_mark_judged_ = false;
     steady_time rejoin_at_;  // comparisons that begin earlier complete no range
     std::uint64_t told_ready_ = 0;
+
+    // The label of the store, and what peers have reported of theirs.
+    static constexpr std::uint64_t report_request =
+        message::replica_request | (clock_probe_bit - 1);
+    static constexpr std::uint64_t report_response = report_request - 1;
+    static constexpr std::chrono::seconds review_interval{1};
+    static constexpr std::chrono::seconds report_lifetime{10};
+    standing standing_ = standing::usable;
+    store_label label_;
+    std::optional<store_label> stored_label_;  // empty if the store keeps none
+    std::optional<steady_time> repaired_at_;   // as `label_.repaired`, but known in this run
+    causality::hybrid_timestamp newest_deletion_;
+    bool is_overdue_ = false;
+    std::map<std::string, peer_report> reports_;
+    steady_time purgeable_held_until_;
+    steady_time withheld_at_ = steady_time::min();
+    std::optional<steady_time> next_review_;
+    steady_time next_reports_ = steady_time::min();
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;

@@ -145,6 +145,7 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     if (!ring.has_value()) return unexpected(ring.error());
     cluster.ring_ = *ring;
     map_type unstarted(node, cluster.view(), options.map, options.secret);
+    unstarted.set_first_ring(cluster.ring_->protocol().cluster());
     unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
     // Nodes with different first rings must not meet, because the writes of one would miss the reads of the other.
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));

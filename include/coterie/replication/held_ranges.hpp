@@ -203,6 +203,13 @@ public:
     /// Every write that was acknowledged before this time is here, as far as the token goes. Empty: nobody knows.
     [[nodiscard]] std::optional<steady_time> current_as_of(std::uint64_t token,
                                                            steady_time now) const;
+    /// Returns a time since which each range has been compared with enough complete peers to make a majority, or with
+    /// all that are not lost. Empty: there is no such time, or no range.
+    [[nodiscard]] std::optional<steady_time> repaired_as_of(steady_time now) const;
+    /// Returns whether `accept_loss` has given a node up.
+    [[nodiscard]] bool is_lost(const std::string& node) const noexcept {
+        return std::ranges::find(lost_, node) != lost_.end();
+    }
     /// How many ranges there are, and how many of them are complete.
     [[nodiscard]] std::size_t size() const noexcept { return ranges_.size(); }
     /// \copydoc size
@@ -250,9 +257,7 @@ private:
         return !r.is_complete || (r.is_shrinking && static_cast<std::size_t>(std::ranges::count_if(
                                                         r.peers, is_done)) < without_write(r));
     }
-    [[nodiscard]] bool is_lost(const range_peer& p) const noexcept {
-        return std::ranges::find(lost_, p.name) != lost_.end();
-    }
+    [[nodiscard]] bool is_lost(const range_peer& p) const noexcept { return is_lost(p.name); }
     [[nodiscard]] bool will_lack_writes(const ring_view& view, std::uint64_t token) const;
     range_peer* find(const comparison& c) noexcept;
     void add(held_range r);
@@ -456,6 +461,21 @@ inline std::optional<steady_time> held_ranges::current_as_of(std::uint64_t token
     if (times.size() < others) return std::nullopt;
     std::ranges::sort(times);
     return times[times.size() - others];
+}
+
+inline std::optional<steady_time> held_ranges::repaired_as_of(steady_time now) const {
+    if (ranges_.empty()) return std::nullopt;
+    std::optional<steady_time> earliest = now;
+    std::vector<std::optional<steady_time>> times;
+    for (const held_range& r : ranges_) {
+        times.clear();
+        for (const range_peer& p : r.peers)
+            if (!is_lost(p)) times.push_back(p.was_complete ? p.compared : std::nullopt);
+        std::ranges::sort(times);
+        const std::size_t others = std::min(times.size(), (r.peers.size() + 1) / 2);
+        if (others > 0) earliest = std::min(earliest, times[times.size() - others]);
+    }
+    return earliest;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

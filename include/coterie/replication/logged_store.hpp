@@ -6,6 +6,8 @@
 //   sim::disk or adapt::posix_files files;
 //   auto store = logged_store<std::string, last_writer_wins<std::string>, adapt::posix_files>::open(files, "/var/lib/orders/copies");
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -64,17 +66,25 @@ public:
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return all_.mark(); }
+    expected<void, store_errc> set_label(const store_label& label) {
+        next_label_ = label;
+        return {};
+    }
+    [[nodiscard]] store_label label() const noexcept { return all_.label(); }
     expected<void, store_errc> commit() {
         // The batch is taken first, so that it does not join the next one if a key or a value throws.
         const std::vector<change> batch = std::exchange(batch_, {});
         const std::uint64_t new_mark = std::exchange(next_mark_, all_.mark());
+        const std::optional<store_label> new_label = std::exchange(next_label_, std::nullopt);
         record_.clear();
         writer w(record_);
+        if (new_label.has_value()) encode(w, *new_label);
         w.varint(new_mark);
         for (const change& c : batch) encode(w, c);
         if (const auto logged = log_.append(record_); !logged.has_value()) return code_of(logged);
         logged_bytes_ += record_.size();
         for (const change& c : batch) apply(c);
+        if (new_label.has_value()) (void)all_.set_label(*new_label);
         next_mark_ = new_mark;
         return all_.set_mark(new_mark);
     }
@@ -99,6 +109,8 @@ public:
 
 private:
     static constexpr std::size_t least_log = std::size_t{1} << 20;
+    // A record begins with these bytes if it has a label. No mark is encoded so, and 0.3.0 therefore refuses the store.
+    static constexpr std::array label_prefix{std::byte{0x80}, std::byte{0}};
 
     struct change {
         std::uint64_t token;
@@ -116,6 +128,10 @@ private:
         return unexpected(is_large ? store_errc::too_large : store_errc::failed);
     }
 
+    static void encode(writer& w, const store_label& label) {
+        w.raw(label_prefix);
+        encode_to(w, label);
+    }
     static void encode(writer& w, const change& c) {
         w.fixed(c.token);
         encode_to(w, c.key);
@@ -140,9 +156,12 @@ private:
             (void)all_.erase(c.token, c.key);
     }
 
-    /// Applies what some bytes say: a mark, and changes. Errors: damaged, unsupported_version.
+    /// Applies what some bytes say: an optional label, a mark, and changes. Errors: damaged, unsupported_version.
     expected<void, record_log_error> read(std::span<const std::byte> bytes) {
-        reader r(bytes, limits);
+        const bool has_label = bytes.size() >= label_prefix.size() &&
+                               std::ranges::equal(bytes.first(label_prefix.size()), label_prefix);
+        reader r(bytes.subspan(has_label ? label_prefix.size() : 0), limits);
+        if (has_label) (void)all_.set_label(r.value<store_label>());
         next_mark_ = r.varint();
         (void)all_.set_mark(next_mark_);
         while (r.ok() && r.remaining() > 0) {
@@ -172,13 +191,15 @@ private:
         if (const auto begun = log_.begin_snapshot(log_.next() - 1); !begun.has_value())
             return begun;
         record_.clear();
-        writer(record_).varint(all_.mark());
+        writer head(record_);
+        if (all_.label() != store_label()) encode(head, all_.label());
+        head.varint(all_.mark());
         snapshot_bytes_ = record_.size();
         if (const auto added = log_.add_to_snapshot(record_); !added.has_value()) return added;
         for (const auto& [place, what] : all_.all()) {
             record_.clear();
             writer w(record_);
-            encode(w, {place.first, place.second, what});
+            encode(w, change{place.first, place.second, what});
             snapshot_bytes_ += record_.size();
             if (const auto added = log_.add_to_snapshot(record_); !added.has_value()) return added;
         }
@@ -193,6 +214,7 @@ private:
     memory_store<Key, Value> all_;
     std::vector<change> batch_;
     std::uint64_t next_mark_ = 0;
+    std::optional<store_label> next_label_;
     std::vector<std::byte> record_;
     std::size_t logged_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;

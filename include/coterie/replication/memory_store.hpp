@@ -44,6 +44,11 @@ public:
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
+    expected<void, store_errc> set_label(const store_label& label) {
+        label_ = label;
+        return {};
+    }
+    [[nodiscard]] store_label label() const noexcept { return label_; }
     expected<void, store_errc> commit() { return {}; }
     expected<void, store_errc> sync() { return {}; }
     template <class Visit>
@@ -86,6 +91,7 @@ private:
 
     std::map<place, stored<Value>, order> all_;
     std::uint64_t mark_ = 0;
+    store_label label_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

@@ -20,6 +20,7 @@
 #include <coterie/replication/basic_replica.hpp>                         // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>  // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_handoff.hpp>       // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/replica_label.hpp>         // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_lifecycle.hpp>     // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_requests.hpp>      // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_scans.hpp>         // IWYU pragma: export

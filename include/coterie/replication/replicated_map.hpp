@@ -207,6 +207,8 @@ public:
                 return taken;
             }
             if (m.is_for_replica()) return copies_.receive(from, m, now, out);
+            if (!copies_.admits(from, now, out) || may_have_outdated_value(m.request))
+                return expected<void, error>();
             return requests_.receive(from, m, now, out);
         });
     }
@@ -223,6 +225,17 @@ public:
     }
 
 private:
+    template <class K, replicated_value V>
+    friend class clustered_map;
+
+    void set_first_ring(std::uint64_t hash) noexcept { copies_.label_.first_ring = hash; }
+    /// A request that began before this node withheld its store may have read a deleted key there. It must time out.
+    [[nodiscard]] bool may_have_outdated_value(std::uint64_t request) {
+        if (!copies_.is_store_withheld()) return false;
+        const auto* const found = requests_.find(request);
+        return found != nullptr && found->began <= copies_.withheld_at_;
+    }
+
     basic_coordinator<Key, Value, Mistakes> requests_;
     basic_replica<Key, Value, Mistakes> copies_;
     detail::integrity integrity_;

@@ -102,12 +102,24 @@ enum class store_message_errc : std::uint8_t {
     /// A request comes where only responses do, or the other way round. To do: nothing, unless it comes often: then look
     /// for a node of another version.
     not_expected,
+    /// The node was away for longer than `grace`, and its store may have keys that the cluster has deleted. To do: start
+    /// the node with an empty store.
+    outdated_store,
+    /// The store of the node belongs to another cluster. To do: start the node with its own store or an empty one. Set
+    /// `is_restored` to take the keys into this cluster.
+    other_cluster,
 };
 
 [[nodiscard]] constexpr const char* describe(store_message_errc code) noexcept {
     switch (code) {
         case store_message_errc::not_asked: return "unsolicited response";
         case store_message_errc::not_expected: return "unexpected message type";
+        case store_message_errc::outdated_store:
+            return "this node was away for longer than the grace period, and its store could "
+                   "revive deleted keys: start it with an empty store";
+        case store_message_errc::other_cluster:
+            return "the store of this node belongs to another cluster: start it with its own store "
+                   "or an empty one, or set is_restored";
     }
     return "unknown error of a store message";
 }

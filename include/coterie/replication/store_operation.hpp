@@ -47,6 +47,21 @@ struct stored_entry {
     Value value;
 };
 
+/// The cluster of a store, and the times that tell whether it has missed deletions. Zero means unknown.
+struct store_label {
+    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns
+    std::uint64_t cluster_name = 0;        ///< the hash of the cluster's name
+    std::uint64_t first_ring = 0;          ///< the hash of the first ring of a `clustered_map`
+    causality::hybrid_timestamp served{};  ///< when a replica last served from the store
+    causality::hybrid_timestamp
+        repaired{};  ///< the store has all acknowledged writes before this time
+    /// The cluster may forget deletions up to this time.
+    causality::hybrid_timestamp purgeable{};
+    // NOLINTEND(readability-redundant-member-init)
+
+    friend bool operator==(const store_label&, const store_label&) = default;
+};
+
 /// Why a store did not carry out an operation.
 enum class store_errc : std::uint8_t {
     /// The disk is full, and nothing has changed. To do: free some space, and try again.
@@ -78,6 +93,8 @@ enum class store_errc : std::uint8_t {
 /// - `sync()`: returns when everything committed is durable.
 /// - `drop_damaged()` (optional): erases the rows whose damage has made a call fail, as a part of the batch. Returns
 /// their tokens. The replica then copies these keys from other replicas.
+/// - `label()` and `set_label(label)` (optional): as `mark` and `set_mark`, for a store_label. Without them the replica
+/// cannot refuse the store of another cluster, or one that has missed deletions.
 template <class S, class Key, class Value>
 concept key_value_store =
     requires(S& s, std::uint64_t token, const Key& key, const Key* after, stored<Value>& into,
@@ -99,8 +116,9 @@ enum class store_action : std::uint8_t {
     update,     ///< `update` is applied to that of a key
     forget,     ///< a key is erased if its value has nothing that `value` has not
     scan,       ///< up to `limit` keys with tokens from `token` to `last`
-    read_mark,  ///< the mark
+    read_mark,  ///< the mark, and the label
     set_mark,   ///< the mark becomes `token`
+    set_label,  ///< the label becomes `label`; asked only of a store that has returned one
 };
 
 template <class Key, replicated_value Value>
@@ -140,6 +158,10 @@ struct store_operation {
     /// A merge is refused if a stored value that was changed at this time or later hides `value`. Zero: never.
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
     causality::hybrid_timestamp future{};
+    /// A deletion that was made after this time stays in effect despite `forgotten`, since a replica may still lack it.
+    causality::hybrid_timestamp purgeable =
+        causality::hybrid_timestamp::from_word(~std::uint64_t{0});
+    store_label label{};  // NOLINT(readability-redundant-member-init): or g++ warns
 };
 
 /// The result of a store operation.
@@ -162,6 +184,7 @@ struct store_result {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns
     std::vector<std::uint64_t> oversize{};  ///< tokens of values that are above `limits`
     std::vector<std::uint64_t> damaged{};   ///< tokens of rows that were erased as damaged
+    std::optional<store_label> label{};     ///< of `read_mark`, if the store keeps one
     // NOLINTEND(readability-redundant-member-init)
 };
 
@@ -183,8 +206,21 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
 
 namespace detail {
 
+/// A store with the optional functions for a label.
+template <class Store>
+concept labelled_store = requires(Store& store, const store_label& label) {
+    { store.label() } -> std::same_as<store_label>;
+    store.set_label(label);
+};
+
 /// The mark of a store that is complete for no ring.
 inline constexpr std::uint64_t incomplete_mark = std::uint64_t{1} << 62;
+
+/// Returns whether an operation treats a value as if it had never been there.
+template <class Key, replicated_value Value>
+bool is_forgotten(const Value& value, const store_operation<Key, Value>& o) {
+    return is_deleted_before(value, o.forgotten) && value.changed() <= o.purgeable;
+}
 
 /// Returns whether other nodes can receive the new value of a key. Otherwise it could never be read or copied again.
 template <class Key, replicated_value Value>
@@ -216,9 +252,10 @@ expected<void, store_errc> change(Store& store, const store_operation<Key, Value
     if (*found && !is_update && is_deleted_before(o.value, o.forgotten) &&
         now.value.changed() >= o.forgotten)
         return {};
-    if (*found && (is_update || o.value.changed() >= o.forgotten) &&
-        is_deleted_before(now.value, o.forgotten))
-        now = {.value = {}, .is_held = now.is_held};
+    const bool drops_deletion =
+        is_update ? is_forgotten(now.value, o)
+                  : o.value.changed() >= o.forgotten && is_deleted_before(now.value, o.forgotten);
+    if (*found && drops_deletion) now = {.value = {}, .is_held = now.is_held};
     if (is_update) {
         write_stamp stamp = o.stamp;
         if (now.life == 0 || now.life >> 32 != stamp.writer.incarnation >> 32)
@@ -238,7 +275,7 @@ expected<void, store_errc> change(Store& store, const store_operation<Key, Value
     const bool was_held = *found && now.is_held;
     now.is_held = o.is_held && (!*found || now.is_held);
     // A replica that has forgotten a deletion does not learn it again.
-    if (!*found && is_deleted_before(now.value, o.forgotten)) return {};
+    if (!*found && is_forgotten(now.value, o)) return {};
     result.after = fingerprint_of(secret, o.key, now.value);
     if (result.after == result.before && now.is_held == was_held) return {};
     // A value that has just arrived in one message needs no check.
@@ -354,8 +391,7 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
         case store_action::read: {
             stored<Value> now;
             const auto found = store.get(o.token, o.key, now);
-            result.value =
-                detail::is_deleted_before(now.value, o.forgotten) ? Value() : std::move(now.value);
+            result.value = detail::is_forgotten(now.value, o) ? Value() : std::move(now.value);
             result.is_held = now.is_held;
             result.outcome =
                 found.has_value() ? expected<void, store_errc>() : unexpected(found.error());
@@ -371,9 +407,14 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
         case store_action::read_mark:
             result.outcome = {};
             result.mark = store.mark();
+            if constexpr (detail::labelled_store<Store>) result.label = store.label();
             break;
         case store_action::set_mark:
             result.outcome = store.set_mark(o.token);
+            if (result.outcome.has_value()) result.outcome = store.commit();
+            break;
+        case store_action::set_label:
+            if constexpr (detail::labelled_store<Store>) result.outcome = store.set_label(o.label);
             if (result.outcome.has_value()) result.outcome = store.commit();
             break;
     }
@@ -382,3 +423,28 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication
+
+/// A version, and the five members.
+template <>
+struct coterie::codec<coterie::replication::store_label> {
+    static void encode(writer& w, const replication::store_label& label) {
+        w.fixed(version);
+        w.fixed(label.cluster_name);
+        w.fixed(label.first_ring);
+        encode_to(w, label.served);
+        encode_to(w, label.repaired);
+        encode_to(w, label.purgeable);
+    }
+    static expected<replication::store_label, decode_error> decode(reader& r) {
+        if (r.fixed<std::uint8_t>() != version) r.fail(decode_errc::unsupported_version);
+        const replication::store_label label{.cluster_name = r.fixed<std::uint64_t>(),
+                                             .first_ring = r.fixed<std::uint64_t>(),
+                                             .served = r.value<causality::hybrid_timestamp>(),
+                                             .repaired = r.value<causality::hybrid_timestamp>(),
+                                             .purgeable = r.value<causality::hybrid_timestamp>()};
+        return r.result(label);
+    }
+
+private:
+    static constexpr std::uint8_t version = 1;
+};

@@ -117,6 +117,7 @@ public:
         add("blocked", s.copies.blocked);
         add("to_verify", s.copies.to_verify);
         add("store_failures", s.copies.store_failures);
+        add("store_refused", s.copies.store_refused);
         all.emplace_back("awaits", join_names(map_->protocol().awaited_peers()));
         return all;
     }
@@ -145,6 +146,8 @@ std::expected<std::unique_ptr<engine>, coterie::host_error> start_dynamo_engine(
     limits.requests.via = limits.copies.via = coterie::channel::stream;
     limits.copies.grace = options.grace;
     limits.copies.is_new_cluster = options.is_new_cluster;
+    // The data directory records the name of the cluster, and --rename-from changes it there.
+    limits.copies.cluster = "kv";
     const auto cluster = coterie::replication::clustered_map<std::string, entry>::add(
         node, "entries", *ring, {.map = limits, .secret = options.secret, .is_ring_fixed = true});
     if (!cluster.has_value()) return std::unexpected(cluster.error());

@@ -36,9 +36,12 @@ void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
     items_.run_on({.limits = limits_});
     rejoin_at_ = saturating_add(now, options_.rejoin_delay);
-    if (compares()) {
-        // The mark comes before all else, because it tells whether the view may be used.
+    if (compares() || label_.cluster_name != 0) {
+        // The mark and the label come before all else, because they tell whether the view and the store may be used.
+        standing_ = standing::unread;
         ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
+    }
+    if (compares()) {
         ask_for_page(out);
     } else if (options_.page_interval.count() > 0) {
         next_page_ = now;
@@ -68,7 +71,12 @@ void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& out) {
-    if (!judge_mark(now, out)) return next_comparison_.reset();
+    if (!judge_mark(now, out)) {
+        // The replica may have been paused in the middle of a comparison.
+        for (comparison& c : comparisons_) end(c, false, now, out);
+        drop_ended();
+        return next_comparison_.reset();
+    }
     tell_ready(out);
     items_.tick(now, found_);
     pass_on(now, out);
@@ -169,7 +177,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
                                                         const address& from, steady_time now,
                                                         output& out) {
     // Before it knows what it has, a replica would seem to lack everything.
-    if (!is_mark_judged_) return;
+    if (!is_mark_judged_ || is_store_withheld()) return;
     if (!c.part.is_answer) {
         // Only one disk is replaced at a time. If the other node has a new one too, the cluster is new.
         if (!c.is_complete) rejoin_at_ = steady_time::min();

@@ -31,8 +31,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
     // Others know a ring by which any key may be.
-    return newest_ring_ > view_.number() || may_have_old_view() ||
-           is_replica(identity_.name, token);
+    return newest_ring_ > view_.number() || is_paused() || is_replica(identity_.name, token);
 }
 
 /// Whether a node has a key, or is getting it.
@@ -59,6 +58,8 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
                                                         bool is_held, steady_time now,
                                                         output& out) {
+    if (is_store_withheld() || !admits(t.from, now, out))
+        return hints_.call_again(t.from, saturating_add(now, options_.hint_retry));
     // Without the time, the age of a hint is unknown. It can be neither sent nor dropped.
     if (is_held && clock_->awaits_time())
         return hints_.call_again(t.from, saturating_add(now, clock_->patience));

@@ -46,6 +46,9 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
     COTERIE_ASSERT(identity_.token_of != nullptr);
     // Each attempt doubles this time, which must not overflow.
     options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
+    options_.compare_interval =
+        std::min<std::chrono::nanoseconds>(options_.compare_interval, longest_absence() / 4);
+    name_cluster(std::exchange(options_.cluster, {}));
     adopt_view();
     begin_life({});
 }
@@ -83,6 +86,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.other_cluster = items_.status().refused_other_cluster;
     s.blocked = blocked_.size();
     s.clock_error = static_cast<std::uint64_t>(std::chrono::abs(clock_->error()).count());
+    s.store_refused = store_verdict().has_value() ? 0 : 1;
     const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
     if (is_verify_wanted_ || is_verifying_)
         s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
@@ -92,6 +96,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
     probe_clocks(now, out);
+    if (next_review_.has_value() && now >= *next_review_) review_store(now, out);
     while (waiting_.size() < options_.max_waiting) {
         const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
         if (!next.has_value()) break;
@@ -122,6 +127,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
     };
     add(next_page_);
     add(deferred_until_);
+    add(next_review_);
     add(blocked_.next_deadline());
     add(sent_parts_.next_deadline());
     add(received_parts_.next_deadline());
@@ -197,6 +203,7 @@ bool basic_replica<Key, Value, Mistakes>::has_keys_of_others() const {
 template <class Key, replicated_value Value, class Mistakes>
 std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
                                                                output& out) {
+    if (standing_ != standing::usable) return why_store_not_usable(now);
     if (may_have_old_view()) return "waits for the current view of the ring";
     if (compares() && !is_mark_judged_) return "has not read its store yet";
     if (probed_at_ < since || now >= probed_at_ + poll_interval) probe_replicas(since, now, out);

@@ -82,6 +82,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
     if (may_have_old_view()) return refusal::wrong_ring;
+    if (is_store_withheld()) return refusal::incomplete;
     if (is_closed_ || waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr
@@ -91,6 +92,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
         return refusal::overloaded;
     // What a replica hands over is welcome at any time.
     if ((m.request & message::replica_request) != 0) return std::nullopt;
+    if (standing_ == standing::catching_up) return refusal::incomplete;
     // Quorums of one ring and of the next meet, but not those of the one after, by which somebody may write already. And when a
     // new replica copies what is here, no write may come that it does not get itself.
     const std::uint64_t own = view_.number();
@@ -111,6 +113,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push(std::move(t));
     o.limits = limits_;
+    o.purgeable = purgeable();
     // Without other replicas, a damaged row is all that is left of its key.
     o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
     out.events.emplace_back().event = std::move(o);
@@ -127,8 +130,9 @@ expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     }
     // The first probe is sent by `start`.
     if (clock_->has_probed()) probe_clocks(now, out);
-    if (!defer(from, m, now)) handle(from, m, now, out);
-    return {};
+    if (!take_report(from, m, now, out) && admits(from, now, out) && !defer(from, m, now))
+        handle(from, m, now, out);
+    return store_verdict();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -217,7 +221,7 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
                           : encode(write->key).size() + encode(write->value).size()},
             out);
     } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
-        // A message may come twice. An update must not be made twice.
+        // Coordinators of 0.3.0 and earlier send updates as datagrams, which may come twice.
         if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
         ++counts_.writes;
         const auto time = clock_->stamp(now);

@@ -60,11 +60,20 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     is_page_asked_ = false;
     auto& entries = page.entries;
     const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
+    // A store without keys has nothing of another cluster, as after a first start with a mistyped name.
+    if (standing_ == standing::of_other_cluster && entries.empty() && counts_.passes == 0 &&
+        !page_end_.has_value()) {
+        marked_ = detail::incomplete_mark;
+        on_label(store_label(), now, out);
+    }
     if (is_indexed_) find_vanished(entries, is_last, now, out);
     const causality::hybrid_timestamp limit = surely_forgotten_before(now);
+    const causality::hybrid_timestamp future = clock_->future(now);
     for (const stored_entry<Key, Value>& e : entries) {
         if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, limit)) {
+        if (detail::is_deleted_before(e.value, future))
+            newest_deletion_ = std::max(newest_deletion_, e.value.changed());
+        if (detail::is_deleted_before(e.value, limit) && e.value.changed() <= purgeable()) {
             ++counts_.forgotten;
             forget(e.token, e.key, e.value, out);
         } else if (!is_ours(e.token)) {
@@ -138,7 +147,7 @@ void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady
     }
     // The blocked tokens are only in memory, so a restart must not trust the store.
     marked_ = detail::incomplete_mark;
-    if (!may_have_old_view()) update_mark(false, out);
+    if (!is_paused()) update_mark(false, out);
 }
 
 /// Replaces what the index has for a token.
@@ -182,7 +191,7 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
     const bool is_whole = page.outcome.has_value() && !may_have_old_view() &&
-                          ranges_.complete() == ranges_.size() &&
+                          standing_ == standing::usable && ranges_.complete() == ranges_.size() &&
                           !blocked_.is_missing(t.key.first, last);
     if (is_whole) {
         std::erase_if(page.entries,

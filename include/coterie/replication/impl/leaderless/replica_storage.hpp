@@ -93,12 +93,16 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
         case purpose::page: on_page(result, now, out); break;
         case purpose::forget: break;
-        case purpose::mark: on_mark(result.mark); break;
+        case purpose::mark:
+            on_mark(result.mark);
+            on_label(result.label, now, out);
+            break;
         case purpose::copy: on_copied(t, std::nullopt, now, out); break;
         case purpose::fetch: on_looked_up(t, result, now, out); break;
         case purpose::reindex: reindex(t.key.first, result.entries); break;
         case purpose::scan: on_scanned(t, result, out); break;
         case purpose::question:
+        case purpose::label:
         case purpose::other: break;
     }
 }
@@ -116,7 +120,12 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
     if (t.what == purpose::other) is_mark_unwritten_ = true;
-    if (t.what == purpose::mark) on_mark(detail::incomplete_mark);
+    if (t.what == purpose::label)
+        stored_label_ = store_label();  // The next review writes it again.
+    if (t.what == purpose::mark) {
+        on_mark(detail::incomplete_mark);
+        on_label(std::nullopt, now, out);
+    }
     if (t.what == purpose::copy) on_copied(t, failure, now, out);
     if (t.what == purpose::scan) on_scanned(t, result, out);
 }

@@ -31,18 +31,24 @@ void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, 
     if (std::holds_alternative<fetch_request>(m.what))
         return answer(from, m.request, fetch_answer<Key, Value>{.clock = clock_->respond(now)},
                       out);
+    const bool awaited_time = clock_->awaits_time();
     clock_->take(from, m.request, m.told_time(), now);
+    // The store was judged by this node's own clock so far.
+    if (awaited_time) review_store(now, out);
     resume_deferred(now, out);
 }
 
 /// Keeps a message back for a moment if its effect depends on the time, and that is not known yet. Returns: whether it
 /// has. A deletion that the other replicas have forgotten could otherwise take along what they have made without it.
+/// Messages also wait for the label of the store, so that none changes a store that is then refused.
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const message& m,
                                                 steady_time now) {
-    if (!clock_->awaits_time() || deferred_.size() >= options_.max_waiting) return false;
+    const bool is_unread = standing_ == standing::unread;
+    if (!(is_unread || clock_->awaits_time()) || deferred_.size() >= options_.max_waiting)
+        return false;
     // A node that is cut off from its start on does not keep its own clients waiting.
-    if (clock_->is_overdue(now) && from == identity_.name) return false;
+    if (!is_unread && clock_->is_overdue(now) && from == identity_.name) return false;
     const bool needs_time = std::holds_alternative<read_request<Key>>(m.what) ||
                             std::holds_alternative<write_request<Key, Value>>(m.what) ||
                             std::holds_alternative<update_request<Key, Value>>(m.what) ||
@@ -56,7 +62,8 @@ bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const messa
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, output& out) {
-    if (!deferred_until_.has_value() || (now < *deferred_until_ && clock_->awaits_time())) return;
+    const bool must_wait = standing_ == standing::unread || clock_->awaits_time();
+    if (!deferred_until_.has_value() || (now < *deferred_until_ && must_wait)) return;
     deferred_until_.reset();
     for (const auto& [from, m] : std::exchange(deferred_, {})) handle(from, m, now, out);
 }

@@ -53,13 +53,13 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
     marked_ = mark;
     // A backup may be restored into a new cluster, which numbers its views anew.
-    if (!options_.is_restored) needed_ring_ = marks_.later_view(mark);
+    if (compares() && !options_.is_restored) needed_ring_ = marks_.later_view(mark);
 }
 
 /// Decides once whether the store is complete. Returns: false as long as the index or the right view is missing.
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& out) {
-    if (!compares() || !is_indexed_ || may_have_old_view()) return false;
+    if (!compares() || !is_indexed_ || is_paused()) return false;
     if (std::exchange(is_mark_judged_, true)) return true;
     next_comparison_ = now;
     const bool is_complete = marked_ == 0 ? options_.is_new_cluster : marks_.is_complete(marked_);
