@@ -308,6 +308,13 @@ TEST_CASE("an SQLite store refuses a log in which a synced commit is damaged", "
         store whole = open_with(unsealed).value();
         CHECK(content_of(whole) == changes.content);
     }
+    {
+        // This is the documented limit: damage to the last commit then looks like a torn write.
+        sqlite_disk::bytes torn = unsealed;
+        torn.back() ^= std::byte{1};
+        store reverted = open_with(torn).value();
+        CHECK(content_of(reverted) != changes.content);
+    }
     unsealed[frames_end / 2] ^= std::byte{1};
     CHECK(open_with(unsealed).error().code == sqlite_errc::damaged);
 }

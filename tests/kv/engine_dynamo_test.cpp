@@ -577,6 +577,18 @@ TEST_CASE("commands on a hot key are done together", "[engine_dynamo]") {
           integer(9223372036854775806) + overflow + integer(9223372036854775807) + overflow);
 }
 
+TEST_CASE("INCRs at two nodes can get one reply, and both count", "[engine_dynamo]") {
+    cluster all(1, 3);
+    all.world.run_for(1s);
+    std::vector<std::string> replies;
+    for (const std::size_t node : {0U, 1U})
+        all.ask(node, {"INCR", "n"}, [&](std::string r) { replies.push_back(std::move(r)); });
+    all.world.run_for(1s);
+    // This is the documented limit: neither node waits for the other.
+    CHECK(replies == std::vector{integer(1), integer(1)});
+    CHECK(all.reply_to(2, {"GET", "n"}) == bulk("2"));
+}
+
 TEST_CASE("what has waited for long is not begun any more", "[engine_dynamo]") {
     cluster all(1, 3);
     all.world.run_for(1s);

@@ -86,6 +86,14 @@ TEST_CASE("first INCRs at two nodes meet, also after the end of a key", "[entry]
 }
 
 // The node that has made the SET is ahead of the one that has made the EXPIRE.
+TEST_CASE("of two first INCRs, one is lost if only the other has read an old deletion", "[entry]") {
+    const entry deletion = entry().apply({}, at(10)).value();
+    entry all = added(deletion, deletion, 20, 1);
+    all.merge(added(entry(), entry(), 20, 2));
+    // This is the documented limit: nodes do not forget a deletion at the same instant.
+    CHECK(all.text() == "1");
+}
+
 TEST_CASE("a key can end before the time of its text", "[entry]") {
     const entry old = text("5", 300, 200);
     const entry next = added(old, old, 310, 1);

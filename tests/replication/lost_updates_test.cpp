@@ -177,6 +177,26 @@ TEST_CASE("a backup that starts without is_restored can hide a write for a momen
     CHECK(s.read("b", "k").result != outcome::ok);
 }
 
+TEST_CASE("a new disk hides a write if the options tell it to trust itself", "[lost_updates]") {
+    const auto read_at_new_disk = [](const replica_options& options) {
+        store s(three, 3, {});
+        s.run(3s);
+        s.isolate("c");
+        CHECK(s.write("a", "k", "new").result == outcome::ok);
+        s.heal();
+        s.isolate("a");
+        s.wipe("b");
+        s.start("b", 0, s.view(), {.copies = options});
+        s.run(3s);
+        const store::answer found = s.read("b", "k");
+        return found.result == outcome::ok ? text_of(found) : "failed";
+    };
+    CHECK(read_at_new_disk({}) == "failed");
+    CHECK(read_at_new_disk({.is_new_cluster = true}) == "nothing");
+    CHECK(read_at_new_disk({.compare_interval = 0s}) == "nothing");
+    CHECK(read_at_new_disk({.least_w = 3}) == "nothing");
+}
+
 TEST_CASE("a write that only others hold is lost after the grace", "[lost_updates]") {
     const auto write_while_all_are_away = [](std::chrono::nanoseconds away) {
         auto options = store::plain();

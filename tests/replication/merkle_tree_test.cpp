@@ -70,3 +70,15 @@ TEST_CASE("hashes that are no levels of such a tree are refused") {
         CHECK(a.differing(theirs).has_value());
     }
 }
+
+TEST_CASE("a hash tree that is told of one item twice differs from its equal") {
+    rng random(test::seed());
+    tree once(test::cluster_secret, 4);
+    tree twice(test::cluster_secret, 4);
+    const auto item = test::random_item<8>(random);
+    once.insert(item);
+    twice.insert(item);
+    twice.insert(item);
+    // This is the documented limit: the tree keeps no items.
+    CHECK(once.differing(twice.hashes())->size() == 1);
+}

@@ -2,15 +2,19 @@
 
 // The stores that need nothing but the library. Those on databases are in tests/adapt.
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/record_log.hpp>
+#include <coterie/core/record_log_error.hpp>
+#include <coterie/core/wire.hpp>
 #include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/logged_store.hpp>
 #include <coterie/replication/memory_store.hpp>
@@ -85,4 +89,30 @@ TEST_CASE("a logged store does what stores do", "[stores]") {
         }
         return store::open(disk, "copies").value();
     });
+}
+
+TEST_CASE("a logged store reads the label of its format, and refuses a later one", "[stores]") {
+    using store = replication::logged_store<std::string, text_value, sim::disk>;
+    const auto open_with_label = [](std::uint8_t version) -> const char* {
+        // The record is laid out as docs/protocol-formats.md says.
+        std::vector<std::byte> record{std::byte{0x80}, std::byte{0}, std::byte{version}};
+        writer w(record);
+        w.fixed(std::uint64_t{1});
+        w.fixed(std::uint64_t{2});
+        for (const std::uint64_t word : {3U, 4U, 5U})
+            encode_to(w, causality::hybrid_timestamp::from_word(word));
+        w.varint(6);
+        sim::disk disk{rng(test::seed())};
+        {
+            auto log = record_log<sim::disk>::open(disk, "copies").value();
+            REQUIRE((log.append(record) && log.sync()));
+        }
+        const auto opened = store::open(disk, "copies");
+        if (!opened.has_value()) return describe(opened.error().code);
+        const auto time = causality::hybrid_timestamp::from_word;
+        const replication::store_label label{1, 2, time(3), time(4), time(5)};
+        return opened->label() == label && opened->mark() == 6 ? "read" : "misread";
+    };
+    CHECK(std::string(open_with_label(1)) == "read");
+    CHECK(std::string(open_with_label(2)) == describe(record_log_errc::unsupported_version));
 }

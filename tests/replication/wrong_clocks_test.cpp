@@ -163,6 +163,29 @@ TEST_CASE("a write waits for the peers' clocks, unless it needs no peer", "[wron
     CHECK(s.write("a", "k", "v", {.w = 1}).result == outcome::ok);
 }
 
+TEST_CASE("a node that reaches no peer can lose a write to its wrong boot clock",
+          "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans());
+    s.isolate("a");
+    REQUIRE(s.write("b", "k", "old").result == outcome::ok);
+    s.run(seconds(5));
+    boot_with_error(s, "a", -hours(1));
+    REQUIRE(s.write("a", "k", "new", {.w = 1}).result == outcome::ok);
+    s.heal();
+    s.run(seconds(1));
+    // This is the documented limit: the node had no second clock.
+    CHECK(read_text(s, "a", {.r = 3}) == "old");
+}
+
+TEST_CASE("the only node of a ring purges by the clock of its start", "[wrong_clocks]") {
+    clocked_map s({"a"}, 1, with_scans());
+    s.write("a", "k", {});
+    boot_with_error(s, "a", hours(720));
+    s.run(seconds(5));
+    // This is the documented limit: the start looks like one after a month.
+    CHECK(s.keys("a").size() == 0);
+}
+
 TEST_CASE("a replica acknowledges no write that a value from the future hides", "[wrong_clocks]") {
     clocked_map s({"a", "b", "c"}, 3, with_scans());
     s.isolate("a");

@@ -304,6 +304,10 @@ std::string draw_dynamo(std::vector<node_view> nodes) {
                    node.text("keys")});
     }
     text += lines.text();
+    for (const node_view& node : nodes)
+        if (node.number("store_refused") > 0)
+            text += fmt::format("{} refuses its keys; kv ready --at {} says why\n", node.name,
+                                node.clients);
     if (hints > 0) text += "hints: writes that nodes keep for others, until these are back\n";
     if (missing > 0)
         text +=
