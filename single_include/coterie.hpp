@@ -1438,6 +1438,8 @@ struct clock_error_bound {
 
     std::chrono::nanoseconds drift_per_second{0};
 
+    bool is_drift_only = false;
+
     friend constexpr bool operator==(const clock_error_bound&, const clock_error_bound&) = default;
 };
 
@@ -1717,6 +1719,14 @@ constexpr bool is_out_of_bounds(int state, unsigned status, std::int64_t max_err
            (state == TIME_ERROR && (status & STA_UNSYNC) == 0);
 }
 
+constexpr bool is_drift_only(std::int64_t max_error, std::int64_t estimated_error,
+                             const kernel_clock_options& options) noexcept {
+    constexpr std::int64_t growth_per_second = 500;
+    const bool has_estimate = estimated_error > 0 && estimated_error < largest_max_error;
+    const bool is_reset = max_error < largest_max_error && max_error % growth_per_second == 0;
+    return is_reset && !has_estimate && options.additional_error.count() == 0;
+}
+
 constexpr clock_error_bound bound_of(int state, unsigned status, std::int64_t max_error,
                                      std::int64_t tolerance,
                                      const kernel_clock_options& options = {}) noexcept {
@@ -1739,8 +1749,11 @@ constexpr clock_error_bound bound_of(int state, unsigned status, std::int64_t ma
 inline clock_error_bound kernel_clock_error::read() const noexcept {
     timex t{};
     const int state = ::adjtimex(&t);
-    return detail::bound_of(state, static_cast<unsigned>(t.status), t.maxerror, t.tolerance,
-                            options_);
+    clock_error_bound bound =
+        detail::bound_of(state, static_cast<unsigned>(t.status), t.maxerror, t.tolerance, options_);
+    bound.is_drift_only = bound.status == clock_status::synchronised &&
+                          detail::is_drift_only(t.maxerror, t.esterror, options_);
+    return bound;
 }
 
 #else
@@ -4863,6 +4876,24 @@ private:
     std::uint64_t stores_ = 0;
 };
 
+namespace detail {
+
+template <class M>
+concept declares_store_at_least =
+    std::same_as<decltype(&M::store_at_least),
+                 expected<void, mark_errc> (M::*)(sys_milliseconds) const>;
+
+template <class Mark>
+constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
+    if constexpr (declares_store_at_least<std::remove_cv_t<Mark>>) {
+        return mark.store_at_least(t);
+    } else {
+        return mark.store(t);
+    }
+}
+
+}
+
 }
 
 // <coterie/causality/detail/hybrid_rules.hpp>
@@ -5191,7 +5222,8 @@ private:
     constexpr bool cover(std::uint64_t physical) {
         if (!rules_.is_far_from(physical, marked_)) {
             const std::uint64_t target = rules_.target_of(physical);
-            if (mark_.store(rules_.time_of(target)).has_value()) marked_ = target;
+            if (coterie::detail::raise_mark(mark_, rules_.time_of(target)).has_value())
+                marked_ = target;
         }
         return rules_.is_covered(physical, marked_);
     }
@@ -5350,7 +5382,7 @@ expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::c
     }
     if (!is_far()) {
         const std::uint64_t target = rules_.target_of(physical);
-        if (mark_.store(rules_.time_of(target)).has_value()) {
+        if (coterie::detail::raise_mark(mark_, rules_.time_of(target)).has_value()) {
             marked_.store(target, std::memory_order_release);
         }
     }
@@ -8000,6 +8032,397 @@ template <versioned T>
 
 }
 
+// <coterie/crdt/wire_type.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+
+enum class wire_type : std::uint8_t {
+    g_counter = 1,
+    pn_counter = 2,
+    bounded_counter = 3,
+    g_set = 4,
+    two_phase_set = 5,
+    or_set = 6,
+    rw_set = 7,
+    lww_register = 8,
+    mv_register = 9,
+    max_register = 10,
+    min_register = 11,
+    ew_flag = 12,
+    dw_flag = 13,
+    lww_map = 14,
+    or_map = 15,
+    fields = 16,
+};
+
+template <int Number>
+    requires(Number >= 128 && Number <= 255)
+inline constexpr wire_type user_wire_type{Number};
+
+namespace detail {
+
+constexpr bool is_assigned(wire_type t) noexcept {
+    return (t >= wire_type::g_counter && t <= wire_type::fields) || t >= user_wire_type<128>;
+}
+
+constexpr bool is_library_template(wire_type t) noexcept {
+    return t < user_wire_type<128> && t != wire_type::fields;
+}
+
+}
+
+}
+
+// <coterie/crdt/detail/type_signature.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
+
+class hybrid_timestamp;
+template <class Replica>
+struct lamport_timestamp;
+template <replica_name Replica>
+class version_vector;
+template <replica_name Replica>
+class vector_clock;
+template <replica_name Replica>
+class retired_replicas;
+template <replica_name Replica>
+class causal_context;
+template <std::regular Value, replica_name Replica>
+class dotted_version_vector_set;
+
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+struct default_codec;
+template <class T>
+struct fields_codec;
+
+}
+
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+enum class type_tag : std::uint8_t {
+    opaque = 96,
+    named = 97,
+    nothing = 98,
+    boolean = 99,
+    byte = 100,
+    signed_byte = 101,
+    varint = 102,
+    svarint = 103,
+    fixed_unsigned = 104,
+    binary32 = 105,
+    binary64 = 106,
+    fixed_bytes = 107,
+    replica_id = 108,
+    hybrid_timestamp = 109,
+    list = 110,
+    optional = 111,
+    array = 112,
+    pair = 113,
+    counter_table = 114,
+    causal_context = 115,
+    dotted_version_vector_set = 116,
+
+    fields = 117,
+    variant = 118,
+    duration = 119,
+    enclosing = 120,
+};
+
+static_assert(!is_assigned(wire_type{static_cast<std::uint8_t>(type_tag::opaque)}));
+
+constexpr std::size_t child_count(wire_type type) noexcept {
+    using enum wire_type;
+    switch (type) {
+        case g_counter:
+        case pn_counter:
+        case bounded_counter:
+        case g_set:
+        case two_phase_set:
+        case max_register:
+        case min_register:
+        case ew_flag:
+        case dw_flag:
+        case fields: return 1;
+        case or_set:
+        case rw_set:
+        case mv_register: return 2;
+        case lww_register:
+        case or_map: return 3;
+        case lww_map: return 4;
+    }
+    return 1;
+}
+
+struct type_node {
+    type_tag tag;
+    std::uint64_t number = 0;
+    std::uint64_t denominator = 0;
+
+    [[nodiscard]] constexpr bool has_number() const noexcept {
+        using enum type_tag;
+        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array ||
+               tag == duration || tag == enclosing;
+    }
+
+    [[nodiscard]] constexpr bool is_extensible() const noexcept {
+        return tag == type_tag::fields || tag == type_tag::variant;
+    }
+    [[nodiscard]] constexpr bool is_crdt() const noexcept {
+        return is_assigned(wire_type{static_cast<std::uint8_t>(tag)});
+    }
+    [[nodiscard]] constexpr std::size_t children() const noexcept {
+        if (is_crdt()) return child_count(wire_type{static_cast<std::uint8_t>(tag)});
+        if (is_extensible()) return static_cast<std::size_t>(number);
+        if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
+        return tag >= type_tag::list && tag != type_tag::enclosing ? 1 : 0;
+    }
+
+    void write(writer& w) const {
+        w.fixed(static_cast<std::uint8_t>(tag));
+        if (has_number() || is_extensible()) w.varint(number);
+        if (tag == type_tag::duration) w.varint(denominator);
+    }
+    static type_node read(reader& r) noexcept {
+        type_node node{type_tag{r.fixed<std::uint8_t>()}};
+        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::enclosing;
+        if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
+        if (node.has_number()) node.number = r.varint();
+        if (node.is_extensible()) node.number = r.count();
+        if (node.tag == type_tag::duration) node.denominator = r.varint();
+        return node;
+    }
+
+    friend constexpr bool operator==(const type_node&, const type_node&) = default;
+};
+
+template <class T>
+struct signature;
+
+template <type_node Node, class... Children>
+struct signature_of {
+    template <class... Outer>
+    static void write(writer& w) {
+        Node.write(w);
+        (signature<Children>::template write<Outer...>(w), ...);
+    }
+};
+
+template <type_tag Tag, class... Children>
+using tagged = signature_of<type_node{Tag}, Children...>;
+
+template <class T>
+type_node leaf_of() {
+    using enum type_tag;
+    if constexpr (coterie::detail::wire_integer<T>) {
+        if (sizeof(T) == 1) return {std::signed_integral<T> ? signed_byte : byte};
+        return {std::signed_integral<T> ? svarint : varint};
+    } else if constexpr (std::same_as<T, float> || std::same_as<T, double>) {
+        return {std::same_as<T, float> ? binary32 : binary64};
+    } else if constexpr (coterie::detail::byte_array_value<T> && requires { codec<T>::size; }) {
+        return {fixed_bytes, codec<T>::size};
+    } else if constexpr (requires { codec<T>::name_on_wire; }) {
+        const std::string_view name = codec<T>::name_on_wire;
+        return {named, crc32c(std::as_bytes(std::span(name)))};
+    } else {
+        return {opaque};
+    }
+}
+
+template <class... T>
+struct tuple_signature : tagged<type_tag::nothing> {};
+template <class T>
+struct tuple_signature<T> : signature<T> {};
+template <class First, class Second, class... Rest>
+struct tuple_signature<First, Second, Rest...>
+    : tagged<type_tag::pair, First, tuple_signature<Second, Rest...>> {};
+template <class... T>
+struct signature<tuple_signature<T...>> : tuple_signature<T...> {};
+
+struct no_fields {};
+template <>
+struct signature<no_fields> : tagged<type_tag::fields> {};
+
+template <class T>
+struct product_signature;
+template <template <class...> class Tuple, class... T>
+struct product_signature<Tuple<T...>> : tuple_signature<T...> {};
+template <template <class...> class Variant, class... T>
+    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); }
+struct product_signature<Variant<T...>>
+    : signature_of<type_node{type_tag::variant, sizeof...(T)},
+                   std::conditional_t<encodable<T>, T, no_fields>...> {};
+
+struct fields_signature {
+    template <class... Field>
+    signature_of<type_node{type_tag::fields, sizeof...(Field)}, Field...> operator()(
+        const Field&...  ) const {
+        return {};
+    }
+};
+
+template <class T, template <class> class Codec>
+concept is_encoded_by = encodable<T> && coterie::detail::encoding<T>::template is_by<Codec<T>>;
+
+template <class T, class... Outer>
+void write_codec_signature(writer& w) {
+    if constexpr ((std::same_as<T, Outer> || ...)) {
+
+        constexpr std::array is_this_struct{std::same_as<T, Outer>...};
+        std::size_t between = 0;
+        while (!is_this_struct[between]) ++between;
+        type_node{type_tag::enclosing, between}.write(w);
+    } else if constexpr (is_encoded_by<T, coterie::detail::fields_codec>) {
+        using fields = decltype(std::declval<const T&>().coterie_fields()(fields_signature()));
+        fields::template write<T, Outer...>(w);
+    } else if constexpr (std::floating_point<T> ||
+                         !is_encoded_by<T, coterie::detail::default_codec>) {
+        leaf_of<T>().write(w);
+    } else if constexpr (requires { typename codec<T>::encoded_as; }) {
+        signature<typename codec<T>::encoded_as>::template write<Outer...>(w);
+    } else if constexpr (requires { typename T::period; }) {
+        type_node{type_tag::duration, T::period::num, T::period::den}.write(w);
+        signature<typename T::rep>::write(w);
+    } else {
+        product_signature<T>::template write<Outer...>(w);
+    }
+}
+
+template <wire_type Type, class L>
+struct crdt_arguments {};
+template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
+    requires(is_library_template(Type) && child_count(Type) == 1 + sizeof...(Rest))
+struct crdt_arguments<Type, Crdt<First, Rest...>> {
+    template <class... Outer>
+    static void write(writer& w) {
+
+        if constexpr (Type == wire_type::or_set && coterie::detail::wire_integer<First> &&
+                      std::unsigned_integral<First> && sizeof(First) > 1) {
+            type_node{type_tag::fixed_unsigned, sizeof(First)}.write(w);
+        } else {
+            signature<First>::template write<Outer...>(w);
+        }
+        (signature<Rest>::template write<Outer...>(w), ...);
+    }
+};
+
+template <class L, class... Outer>
+void write_crdt_signature(writer& w) {
+    constexpr wire_type type = L::type_on_wire;
+    w.fixed(static_cast<std::uint8_t>(type));
+    if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
+        crdt_arguments<type, L>::template write<Outer...>(w);
+    } else {
+        for (std::size_t i = 0; i < child_count(type); ++i) write_codec_signature<L, Outer...>(w);
+    }
+}
+
+template <class T>
+struct signature {
+    template <class... Outer>
+    static void write(writer& w) {
+        if constexpr (requires { requires is_assigned(T::type_on_wire); }) {
+            write_crdt_signature<T, Outer...>(w);
+        } else {
+            write_codec_signature<T, Outer...>(w);
+        }
+    }
+};
+
+template <>
+struct signature<nothing> : tagged<type_tag::nothing> {};
+template <>
+struct signature<bool> : tagged<type_tag::boolean> {};
+template <>
+struct signature<std::string> : tagged<type_tag::list, std::uint8_t> {};
+template <class T>
+struct signature<std::vector<T>> : tagged<type_tag::list, T> {};
+template <class T>
+struct signature<std::optional<T>> : tagged<type_tag::optional, T> {};
+template <class A, class B>
+struct signature<std::pair<A, B>> : tagged<type_tag::pair, A, B> {};
+template <class T, std::size_t N>
+struct signature<std::array<T, N>> : signature_of<type_node{type_tag::array, N}, T> {};
+template <class T>
+struct signature<std::array<T, 2>> : tagged<type_tag::pair, T, T> {};
+
+template <>
+struct signature<causality::replica_id> : tagged<type_tag::replica_id> {};
+template <>
+struct signature<causality::hybrid_timestamp> : tagged<type_tag::hybrid_timestamp> {};
+template <class R>
+struct signature<causality::lamport_timestamp<R>> : tagged<type_tag::pair, std::uint64_t, R> {};
+template <class R>
+struct signature<causality::version_vector<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::vector_clock<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::retired_replicas<R>> : tagged<type_tag::counter_table, R> {};
+template <class R>
+struct signature<causality::causal_context<R>> : tagged<type_tag::causal_context, R> {};
+template <class T, class R>
+struct signature<causality::dotted_version_vector_set<T, R>>
+    : tagged<type_tag::dotted_version_vector_set, T, R> {};
+
+inline void skip_signatures(reader& r, std::size_t trees) noexcept {
+    for (; trees > 0 && r.ok(); --trees) trees += type_node::read(r).children();
+}
+
+inline void check_tree(reader& own, reader& r) noexcept {
+    type_node wanted = type_node::read(own);
+    type_node found = type_node::read(r);
+
+    if (wanted.tag != found.tag) {
+        if (wanted.tag == type_tag::duration) wanted = type_node::read(own);
+        if (found.tag == type_tag::duration) found = type_node::read(r);
+    }
+    std::size_t compared = 0;
+    if (wanted.tag != type_tag::opaque && found.tag != type_tag::opaque) {
+        const bool is_same = wanted.is_extensible() ? wanted.tag == found.tag : wanted == found;
+        if (!is_same) (void)r.fail(decode_errc::invalid_value);
+        for (; compared < wanted.children() && compared < found.children() && r.ok(); ++compared)
+            check_tree(own, r);
+    }
+    skip_signatures(own, wanted.children() - compared);
+    skip_signatures(r, found.children() - compared);
+}
+
+inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
+    reader own(expected);
+    const type_node root = type_node::read(own);
+    if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(root.tag))
+        (void)r.fail(decode_errc::invalid_value);
+    for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
+}
+
+template <class T>
+[[nodiscard]] std::vector<std::byte> signature_of_type() {
+    std::vector<std::byte> bytes;
+    writer w(bytes);
+    signature<T>::write(w);
+    return bytes;
+}
+
+template <class T>
+[[nodiscard]] bool reads_signature_of(reader& r) {
+    const std::vector<std::byte> bytes = signature_of_type<T>();
+    reader own(bytes);
+    check_tree(own, r);
+    return r.ok();
+}
+
+inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept {
+    for (reader r(signature); r.remaining() > 0 && r.ok();) {
+        const type_node node = type_node::read(r);
+        if (!node.is_crdt() && node.tag >= type_tag::fields) return true;
+    }
+    return false;
+}
+
+}
+
 // <coterie/crdt/lattice.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
@@ -8077,6 +8500,8 @@ struct anti_entropy_message {
 
     std::optional<anti_entropy_part> part = std::nullopt;
 
+    bool has_other_type = false;
+
     friend bool operator==(const anti_entropy_message&, const anti_entropy_message&) = default;
 };
 
@@ -8130,6 +8555,26 @@ private:
                                   acknowledgement_kind = 3;
 };
 
+template <coterie::crdt::delta_lattice State>
+    requires coterie::encodable<coterie::crdt::anti_entropy_message<State>>
+struct coterie::versioned_codec<coterie::crdt::anti_entropy_message<State>> {
+    using message = crdt::anti_entropy_message<State>;
+    static constexpr std::uint8_t oldest = 1;
+    static constexpr std::uint8_t newest = 2;
+
+    static void encode(writer& w, const message& m, std::uint8_t version) {
+        if (version >= 2) w.bytes(crdt::detail::signature_of_type<State>());
+        codec<message>::encode(w, m);
+    }
+    static expected<message, decode_error> decode(reader& r, std::uint8_t version) {
+        if (version < 2) return codec<message>::decode(r);
+        reader type(r.bytes());
+        if (crdt::detail::reads_signature_of<State>(type)) return codec<message>::decode(r);
+        (void)r.raw(r.remaining());
+        return r.result(message{.has_other_type = true});
+    }
+};
+
 // <coterie/crdt/anti_entropy_options.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
@@ -8173,6 +8618,8 @@ enum class anti_entropy_errc : std::uint8_t {
     too_large,
 
     undecodable_parts,
+
+    other_type,
 };
 
 [[nodiscard]] constexpr const char* describe(anti_entropy_errc code) noexcept {
@@ -8183,6 +8630,7 @@ enum class anti_entropy_errc : std::uint8_t {
         case anti_entropy_errc::reused_dot: return "one dot identifies two different updates";
         case anti_entropy_errc::too_large: return "state is larger than max_state_bytes";
         case anti_entropy_errc::undecodable_parts: return "parts of a delta do not decode";
+        case anti_entropy_errc::other_type: return "peer has another type of value";
     }
     return "unknown anti-entropy error";
 }
@@ -8204,6 +8652,7 @@ struct anti_entropy_status {
     std::uint64_t refused_parts = 0;
 
     std::uint64_t peers_refusing = 0;
+    std::uint64_t refused_other_type = 0;
 
     void append_to(std::string& out) const;
 
@@ -8225,6 +8674,7 @@ inline void anti_entropy_status::append_to(std::string& out) const {
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
     if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);
+    if (refused_other_type != 0) append_field(out, "refused_other_type", refused_other_type);
 }
 
 }
@@ -8251,6 +8701,8 @@ struct host_traits {
     bool has_storage = false;
 
     bool has_real_time = false;
+
+    std::string_view cluster{};
 };
 
 enum class stop_stage : std::uint8_t {
@@ -8801,6 +9253,8 @@ public:
         options_.max_part_bytes = std::min(options_.max_part_bytes, max_message / 2 + 1);
     }
 
+    void greet_peers() noexcept { greets_ = true; }
+
     [[nodiscard]] std::uint64_t session() const noexcept { return session_; }
 
     [[nodiscard]] state_type& state() noexcept { return state_; }
@@ -8928,6 +9382,7 @@ private:
     std::uint64_t next_ = 1;
     std::optional<steady_time> due_;
     anti_entropy_status counts_;
+    bool greets_ = false;
 };
 
 }
@@ -9146,6 +9601,8 @@ public:
         return static_cast<std::size_t>(status().buffered);
     }
 
+    void run_on(const host_traits&  ) noexcept { exchange_.greet_peers(); }
+
     void start(steady_time now, output& out) {
         exchange_.wake(now);
         tick(now, out);
@@ -9210,46 +9667,6 @@ private:
     int updates_ = 0;
     bool is_departing_ = false;
 };
-
-}
-
-// <coterie/crdt/wire_type.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
-
-enum class wire_type : std::uint8_t {
-    g_counter = 1,
-    pn_counter = 2,
-    bounded_counter = 3,
-    g_set = 4,
-    two_phase_set = 5,
-    or_set = 6,
-    rw_set = 7,
-    lww_register = 8,
-    mv_register = 9,
-    max_register = 10,
-    min_register = 11,
-    ew_flag = 12,
-    dw_flag = 13,
-    lww_map = 14,
-    or_map = 15,
-    fields = 16,
-};
-
-template <int Number>
-    requires(Number >= 128 && Number <= 255)
-inline constexpr wire_type user_wire_type{Number};
-
-namespace detail {
-
-constexpr bool is_assigned(wire_type t) noexcept {
-    return (t >= wire_type::g_counter && t <= wire_type::fields) || t >= user_wire_type<128>;
-}
-
-constexpr bool is_library_template(wire_type t) noexcept {
-    return t < user_wire_type<128> && t != wire_type::fields;
-}
-
-}
 
 }
 
@@ -9382,6 +9799,7 @@ template <class Peer, class Output>
 std::optional<anti_entropy_errc> delta_exchange<Peer, Output>::fault_of(const Peer* sender,
                                                                         const message& m) const {
     if (sender == nullptr) return error::unknown_peer;
+    if (m.has_other_type) return error::other_type;
     if (m.part.has_value() && !m.part->is_acknowledgement) {
         if (m.up_to < m.since) return error::ends_too_early;
         if (m.part->size > options_.max_state_bytes) return error::too_large;
@@ -9406,6 +9824,7 @@ unexpected<anti_entropy_errc> delta_exchange<Peer, Output>::refuse(error cause) 
         case error::reused_dot: ++counts_.refused_reused_dot; break;
         case error::too_large:
         case error::undecodable_parts: ++counts_.refused_parts; break;
+        case error::other_type: ++counts_.refused_other_type; break;
     }
     return unexpected(cause);
 }
@@ -9474,14 +9893,15 @@ void delta_exchange<Peer, Output>::tick(steady_time now, Output& out) {
     for (Peer& p : peers_) {
         if (p.offer != 0) continue;
         const bool is_state_due = !p.is_state_sent() && !p.is_answer_due();
-        if (!p.outgoing.has_value()) {
+        const bool is_unheard = greets_ && !p.session.has_value();
+        if (!p.outgoing.has_value() && !is_unheard) {
             if (p.must_repeat(now) || is_state_due) {
                 repeat(p, now, out);
             } else if (p.is_state_sent()) {
                 send_news(p, now, out);
             }
         }
-        if (!p.is_answer_due() || p.offer != 0) continue;
+        if (!(p.is_answer_due() || is_unheard) || p.offer != 0) continue;
         const bool is_repeated_next = p.has_lost() && !p.outgoing.has_value();
         if (now >= p.ask_at && !is_repeated_next) {
             p.ask_at = after_interval(now);
@@ -9771,7 +10191,8 @@ public:
         return move(r, r, n);
     }
 
-    expected<bounded_counter, crdt_errc> decrement(const Replica& r, detail::amount amount = 1) {
+    [[nodiscard]] expected<bounded_counter, crdt_errc> decrement(const Replica& r,
+                                                                 detail::amount amount = 1) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > quota(r)) return unexpected(crdt_errc::not_enough_quota);
@@ -9783,8 +10204,9 @@ public:
         return delta;
     }
 
-    expected<bounded_counter, crdt_errc> transfer(const Replica& from, const Replica& to,
-                                                  detail::amount amount) {
+    [[nodiscard]] expected<bounded_counter, crdt_errc> transfer(const Replica& from,
+                                                                const Replica& to,
+                                                                detail::amount amount) {
         if (!amount.is_count()) return unexpected(crdt_errc::invalid_amount);
         const std::uint64_t n = amount.magnitude();
         if (n > quota(from)) return unexpected(crdt_errc::not_enough_quota);
@@ -9922,341 +10344,6 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
         return r.result(crdt::detail::quota_move<Replica>{std::move(from), std::move(to)});
     }
 };
-
-// <coterie/crdt/detail/type_signature.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality {
-
-class hybrid_timestamp;
-template <class Replica>
-struct lamport_timestamp;
-template <replica_name Replica>
-class version_vector;
-template <replica_name Replica>
-class vector_clock;
-template <replica_name Replica>
-class retired_replicas;
-template <replica_name Replica>
-class causal_context;
-template <std::regular Value, replica_name Replica>
-class dotted_version_vector_set;
-
-}
-
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class T>
-struct default_codec;
-template <class T>
-struct fields_codec;
-
-}
-
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
-
-enum class type_tag : std::uint8_t {
-    opaque = 96,
-    named = 97,
-    nothing = 98,
-    boolean = 99,
-    byte = 100,
-    signed_byte = 101,
-    varint = 102,
-    svarint = 103,
-    fixed_unsigned = 104,
-    binary32 = 105,
-    binary64 = 106,
-    fixed_bytes = 107,
-    replica_id = 108,
-    hybrid_timestamp = 109,
-    list = 110,
-    optional = 111,
-    array = 112,
-    pair = 113,
-    counter_table = 114,
-    causal_context = 115,
-    dotted_version_vector_set = 116,
-
-    fields = 117,
-    variant = 118,
-    duration = 119,
-    enclosing = 120,
-};
-
-static_assert(!is_assigned(wire_type{static_cast<std::uint8_t>(type_tag::opaque)}));
-
-constexpr std::size_t child_count(wire_type type) noexcept {
-    using enum wire_type;
-    switch (type) {
-        case g_counter:
-        case pn_counter:
-        case bounded_counter:
-        case g_set:
-        case two_phase_set:
-        case max_register:
-        case min_register:
-        case ew_flag:
-        case dw_flag:
-        case fields: return 1;
-        case or_set:
-        case rw_set:
-        case mv_register: return 2;
-        case lww_register:
-        case or_map: return 3;
-        case lww_map: return 4;
-    }
-    return 1;
-}
-
-struct type_node {
-    type_tag tag;
-    std::uint64_t number = 0;
-    std::uint64_t denominator = 0;
-
-    [[nodiscard]] constexpr bool has_number() const noexcept {
-        using enum type_tag;
-        return tag == named || tag == fixed_unsigned || tag == fixed_bytes || tag == array ||
-               tag == duration || tag == enclosing;
-    }
-
-    [[nodiscard]] constexpr bool is_extensible() const noexcept {
-        return tag == type_tag::fields || tag == type_tag::variant;
-    }
-    [[nodiscard]] constexpr bool is_crdt() const noexcept {
-        return is_assigned(wire_type{static_cast<std::uint8_t>(tag)});
-    }
-    [[nodiscard]] constexpr std::size_t children() const noexcept {
-        if (is_crdt()) return child_count(wire_type{static_cast<std::uint8_t>(tag)});
-        if (is_extensible()) return static_cast<std::size_t>(number);
-        if (tag == type_tag::pair || tag == type_tag::dotted_version_vector_set) return 2;
-        return tag >= type_tag::list && tag != type_tag::enclosing ? 1 : 0;
-    }
-
-    void write(writer& w) const {
-        w.fixed(static_cast<std::uint8_t>(tag));
-        if (has_number() || is_extensible()) w.varint(number);
-        if (tag == type_tag::duration) w.varint(denominator);
-    }
-    static type_node read(reader& r) noexcept {
-        type_node node{type_tag{r.fixed<std::uint8_t>()}};
-        const bool is_known = node.tag >= type_tag::opaque && node.tag <= type_tag::enclosing;
-        if (!is_known && !node.is_crdt()) (void)r.fail(decode_errc::invalid_value);
-        if (node.has_number()) node.number = r.varint();
-        if (node.is_extensible()) node.number = r.count();
-        if (node.tag == type_tag::duration) node.denominator = r.varint();
-        return node;
-    }
-
-    friend constexpr bool operator==(const type_node&, const type_node&) = default;
-};
-
-template <class T>
-struct signature;
-
-template <type_node Node, class... Children>
-struct signature_of {
-    template <class... Outer>
-    static void write(writer& w) {
-        Node.write(w);
-        (signature<Children>::template write<Outer...>(w), ...);
-    }
-};
-
-template <type_tag Tag, class... Children>
-using tagged = signature_of<type_node{Tag}, Children...>;
-
-template <class T>
-type_node leaf_of() {
-    using enum type_tag;
-    if constexpr (coterie::detail::wire_integer<T>) {
-        if (sizeof(T) == 1) return {std::signed_integral<T> ? signed_byte : byte};
-        return {std::signed_integral<T> ? svarint : varint};
-    } else if constexpr (std::same_as<T, float> || std::same_as<T, double>) {
-        return {std::same_as<T, float> ? binary32 : binary64};
-    } else if constexpr (coterie::detail::byte_array_value<T> && requires { codec<T>::size; }) {
-        return {fixed_bytes, codec<T>::size};
-    } else if constexpr (requires { codec<T>::name_on_wire; }) {
-        const std::string_view name = codec<T>::name_on_wire;
-        return {named, crc32c(std::as_bytes(std::span(name)))};
-    } else {
-        return {opaque};
-    }
-}
-
-template <class... T>
-struct tuple_signature : tagged<type_tag::nothing> {};
-template <class T>
-struct tuple_signature<T> : signature<T> {};
-template <class First, class Second, class... Rest>
-struct tuple_signature<First, Second, Rest...>
-    : tagged<type_tag::pair, First, tuple_signature<Second, Rest...>> {};
-template <class... T>
-struct signature<tuple_signature<T...>> : tuple_signature<T...> {};
-
-struct no_fields {};
-template <>
-struct signature<no_fields> : tagged<type_tag::fields> {};
-
-template <class T>
-struct product_signature;
-template <template <class...> class Tuple, class... T>
-struct product_signature<Tuple<T...>> : tuple_signature<T...> {};
-template <template <class...> class Variant, class... T>
-    requires requires(const Variant<T...>& x) { x.valueless_by_exception(); }
-struct product_signature<Variant<T...>>
-    : signature_of<type_node{type_tag::variant, sizeof...(T)},
-                   std::conditional_t<encodable<T>, T, no_fields>...> {};
-
-struct fields_signature {
-    template <class... Field>
-    signature_of<type_node{type_tag::fields, sizeof...(Field)}, Field...> operator()(
-        const Field&...  ) const {
-        return {};
-    }
-};
-
-template <class T, template <class> class Codec>
-concept is_encoded_by = encodable<T> && coterie::detail::encoding<T>::template is_by<Codec<T>>;
-
-template <class T, class... Outer>
-void write_codec_signature(writer& w) {
-    if constexpr ((std::same_as<T, Outer> || ...)) {
-
-        constexpr std::array is_this_struct{std::same_as<T, Outer>...};
-        std::size_t between = 0;
-        while (!is_this_struct[between]) ++between;
-        type_node{type_tag::enclosing, between}.write(w);
-    } else if constexpr (is_encoded_by<T, coterie::detail::fields_codec>) {
-        using fields = decltype(std::declval<const T&>().coterie_fields()(fields_signature()));
-        fields::template write<T, Outer...>(w);
-    } else if constexpr (std::floating_point<T> ||
-                         !is_encoded_by<T, coterie::detail::default_codec>) {
-        leaf_of<T>().write(w);
-    } else if constexpr (requires { typename codec<T>::encoded_as; }) {
-        signature<typename codec<T>::encoded_as>::template write<Outer...>(w);
-    } else if constexpr (requires { typename T::period; }) {
-        type_node{type_tag::duration, T::period::num, T::period::den}.write(w);
-        signature<typename T::rep>::write(w);
-    } else {
-        product_signature<T>::template write<Outer...>(w);
-    }
-}
-
-template <wire_type Type, class L>
-struct crdt_arguments {};
-template <wire_type Type, template <class...> class Crdt, class First, class... Rest>
-    requires(is_library_template(Type) && child_count(Type) == 1 + sizeof...(Rest))
-struct crdt_arguments<Type, Crdt<First, Rest...>> {
-    template <class... Outer>
-    static void write(writer& w) {
-
-        if constexpr (Type == wire_type::or_set && coterie::detail::wire_integer<First> &&
-                      std::unsigned_integral<First> && sizeof(First) > 1) {
-            type_node{type_tag::fixed_unsigned, sizeof(First)}.write(w);
-        } else {
-            signature<First>::template write<Outer...>(w);
-        }
-        (signature<Rest>::template write<Outer...>(w), ...);
-    }
-};
-
-template <class L, class... Outer>
-void write_crdt_signature(writer& w) {
-    constexpr wire_type type = L::type_on_wire;
-    w.fixed(static_cast<std::uint8_t>(type));
-    if constexpr (requires { crdt_arguments<type, L>::write(w); }) {
-        crdt_arguments<type, L>::template write<Outer...>(w);
-    } else {
-        for (std::size_t i = 0; i < child_count(type); ++i) write_codec_signature<L, Outer...>(w);
-    }
-}
-
-template <class T>
-struct signature {
-    template <class... Outer>
-    static void write(writer& w) {
-        if constexpr (requires { requires is_assigned(T::type_on_wire); }) {
-            write_crdt_signature<T, Outer...>(w);
-        } else {
-            write_codec_signature<T, Outer...>(w);
-        }
-    }
-};
-
-template <>
-struct signature<nothing> : tagged<type_tag::nothing> {};
-template <>
-struct signature<bool> : tagged<type_tag::boolean> {};
-template <>
-struct signature<std::string> : tagged<type_tag::list, std::uint8_t> {};
-template <class T>
-struct signature<std::vector<T>> : tagged<type_tag::list, T> {};
-template <class T>
-struct signature<std::optional<T>> : tagged<type_tag::optional, T> {};
-template <class A, class B>
-struct signature<std::pair<A, B>> : tagged<type_tag::pair, A, B> {};
-template <class T, std::size_t N>
-struct signature<std::array<T, N>> : signature_of<type_node{type_tag::array, N}, T> {};
-template <class T>
-struct signature<std::array<T, 2>> : tagged<type_tag::pair, T, T> {};
-
-template <>
-struct signature<causality::replica_id> : tagged<type_tag::replica_id> {};
-template <>
-struct signature<causality::hybrid_timestamp> : tagged<type_tag::hybrid_timestamp> {};
-template <class R>
-struct signature<causality::lamport_timestamp<R>> : tagged<type_tag::pair, std::uint64_t, R> {};
-template <class R>
-struct signature<causality::version_vector<R>> : tagged<type_tag::counter_table, R> {};
-template <class R>
-struct signature<causality::vector_clock<R>> : tagged<type_tag::counter_table, R> {};
-template <class R>
-struct signature<causality::retired_replicas<R>> : tagged<type_tag::counter_table, R> {};
-template <class R>
-struct signature<causality::causal_context<R>> : tagged<type_tag::causal_context, R> {};
-template <class T, class R>
-struct signature<causality::dotted_version_vector_set<T, R>>
-    : tagged<type_tag::dotted_version_vector_set, T, R> {};
-
-inline void skip_signatures(reader& r, std::size_t trees) noexcept {
-    for (; trees > 0 && r.ok(); --trees) trees += type_node::read(r).children();
-}
-
-inline void check_tree(reader& own, reader& r) noexcept {
-    type_node wanted = type_node::read(own);
-    type_node found = type_node::read(r);
-
-    if (wanted.tag != found.tag) {
-        if (wanted.tag == type_tag::duration) wanted = type_node::read(own);
-        if (found.tag == type_tag::duration) found = type_node::read(r);
-    }
-    std::size_t compared = 0;
-    if (wanted.tag != type_tag::opaque && found.tag != type_tag::opaque) {
-        const bool is_same = wanted.is_extensible() ? wanted.tag == found.tag : wanted == found;
-        if (!is_same) (void)r.fail(decode_errc::invalid_value);
-        for (; compared < wanted.children() && compared < found.children() && r.ok(); ++compared)
-            check_tree(own, r);
-    }
-    skip_signatures(own, wanted.children() - compared);
-    skip_signatures(r, found.children() - compared);
-}
-
-inline void check_signature(reader& r, std::span<const std::byte> expected) noexcept {
-    reader own(expected);
-    const type_node root = type_node::read(own);
-    if (r.fixed<std::uint8_t>() != static_cast<std::uint8_t>(root.tag))
-        (void)r.fail(decode_errc::invalid_value);
-    for (std::size_t i = 0; i < root.children() && r.ok(); ++i) check_tree(own, r);
-}
-
-inline bool has_tag_of_version_4(std::span<const std::byte> signature) noexcept {
-    for (reader r(signature); r.remaining() > 0 && r.ok();) {
-        const type_node node = type_node::read(r);
-        if (!node.is_crdt() && node.tag >= type_tag::fields) return true;
-    }
-    return false;
-}
-
-}
 
 // <coterie/crdt/envelope.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -20202,6 +20289,9 @@ concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coa
                         std::is_same_v<C, std::chrono::system_clock>;
 
 template <class Layout>
+inline constinit std::atomic<long> process_that_waited{-1};
+
+template <class Layout>
 consteval std::uint64_t layout_number() {
     std::uint64_t number = 0;
     const auto add = [&](auto x) {
@@ -20422,6 +20512,16 @@ private:
             return next_;
     }
 
+    void outwait_earlier_process() noexcept {
+
+        const auto ticks = 2 * static_cast<std::uint64_t>(clock_.lag_ms());
+        const std::chrono::nanoseconds wait = detail::saturated(unit_ms + ticks, 1'000'000);
+        std::atomic<long>& waited = detail::process_that_waited<Layout>;
+        if (wait > options_.clock.max_wait || waited.load() == process_) return;
+        blocking_sleeper().sleep_for(wait);
+        waited.store(process_);
+    }
+
     struct claimed_run {
         std::uint64_t first;
         std::size_t size;
@@ -20610,6 +20710,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
         resumed_ = unit;
     }
     if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
+    if constexpr (detail::machine_clock<Clock> &&
+                  std::is_same_v<std::remove_cvref_t<Mark>, no_mark>)
+        outwait_earlier_process();
     opened_.store(no_unit, std::memory_order_relaxed);
     marked_.store(unit, std::memory_order_relaxed);
     marking_.release();
@@ -20728,8 +20831,8 @@ expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper
     bool is_covered = lasts();
     if (!is_covered) {
         const std::uint64_t target = unit + 1 + ahead;
-        const bool is_stored =
-            mark_.store(sys_milliseconds(std::chrono::milliseconds(begin_of(target)))).has_value();
+        const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
+        const bool is_stored = coterie::detail::raise_mark(mark_, mark).has_value();
         if (is_stored) marked_.store(target, std::memory_order_release);
         is_covered = unit < marked_.load(std::memory_order_relaxed);
     }
@@ -28911,6 +29014,8 @@ public:
 
     [[nodiscard]] steady_time forgotten_until() const noexcept { return forgotten_until_; }
 
+    [[nodiscard]] std::uint64_t early_evictions() const noexcept { return early_evictions_; }
+
 private:
     using table = std::unordered_map<Key, steady_time, coterie::detail::key_hasher<Key>,
                                      coterie::detail::key_equality<Key>>;
@@ -28940,6 +29045,7 @@ private:
     void forget_oldest() {
         const steady_time seen = order_[oldest_]->second;
         if (seen > forgotten_until_) forgotten_until_ = seen;
+        ++early_evictions_;
         drop();
     }
     void drop() {
@@ -28953,6 +29059,7 @@ private:
     std::size_t oldest_ = 0;
     steady_time latest_ = steady_time(std::chrono::nanoseconds::zero());
     steady_time forgotten_until_ = steady_time::min();
+    std::uint64_t early_evictions_ = 0;
 };
 
 }
@@ -29526,6 +29633,8 @@ public:
         const Result* result = nullptr;
 
         bool has_store_failed = false;
+
+        bool is_rerun = false;
     };
 
     explicit idempotency_table(const idempotency_options& o = {})
@@ -29563,6 +29672,10 @@ public:
 
     [[nodiscard]] std::size_t size() const noexcept { return store_.size(); }
 
+    [[nodiscard]] std::uint64_t early_evictions() const noexcept { return early_evictions_; }
+
+    [[nodiscard]] std::uint64_t reruns() const noexcept { return reruns_; }
+
     [[nodiscard]] steady_time horizon() const noexcept { return ledger_.horizon; }
 
     [[nodiscard]] const auto& store_error() const noexcept { return writer_.last_error(); }
@@ -29595,7 +29708,8 @@ private:
 
     claim answer(const Key& key, const call_record<Result>& record, std::uint64_t fingerprint);
 
-    [[gnu::noinline]] claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier);
+    [[gnu::noinline]] claim take(const Key& key, std::uint64_t fingerprint, steady_time earlier,
+                                 bool is_rerun);
     [[gnu::noinline]] outcome forget(const stored_call<Key, Result>& call);
     const call_record<Result>* running(const Key& key, std::uint64_t token);
     void skip_unknown_tokens();
@@ -29610,6 +29724,8 @@ private:
     call_ledger ledger_;
     detail::table_time time_;
     std::optional<steady_time> first_use_;
+    std::uint64_t early_evictions_ = 0;
+    std::uint64_t reruns_ = 0;
 };
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -29636,7 +29752,7 @@ auto idempotency_table<Key, Result, Store>::begin(const Key& key, std::uint64_t 
     if (store_.size() >= options_.capacity) return {claim_verdict::full};
     if (issued <= ledger_.horizon) return {claim_verdict::expired};
 
-    return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min());
+    return take(key, fingerprint, issued <= ledger_.latest ? issued : steady_time::min(), false);
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -29647,7 +29763,7 @@ inline auto idempotency_table<Key, Result, Store>::answer(const Key& key,
                            !time_.has_outlasted(record.since, ledger_.latest);
     const claim_verdict verdict = detail::verdict_of(record, fingerprint, is_leased);
     switch (verdict) {
-        case claim_verdict::run: return take(key, fingerprint, record.since);
+        case claim_verdict::run: return take(key, fingerprint, record.since, !record.was_abandoned);
         case claim_verdict::wait: return {verdict, 0, on_clock(record.until)};
         case claim_verdict::replay:
             return {verdict, record.token, on_clock(record.until), &*record.result};
@@ -29657,11 +29773,15 @@ inline auto idempotency_table<Key, Result, Store>::answer(const Key& key,
 
 template <class Key, class Result, call_store<Key, Result> Store>
 auto idempotency_table<Key, Result, Store>::take(const Key& key, std::uint64_t fingerprint,
-                                                 steady_time earlier) -> claim {
+                                                 steady_time earlier, bool is_rerun) -> claim {
     const steady_time until = after(options_.lease);
     const std::uint64_t token = ++ledger_.last_token;
     if (!put(key, {fingerprint, token, stamp(earlier), until, std::nullopt})) return failed_claim();
-    return {claim_verdict::run, token, on_clock(until)};
+    if (is_rerun) ++reruns_;
+    return {.verdict = claim_verdict::run,
+            .token = token,
+            .until = on_clock(until),
+            .is_rerun = is_rerun};
 }
 
 template <class Key, class Result, call_store<Key, Result> Store>
@@ -29737,7 +29857,9 @@ inline auto idempotency_table<Key, Result, Store>::make_room(std::size_t capacit
         if (oldest.key == nullptr || oldest.record->until > ledger_.latest)
             oldest = store_.front(true);
         if (oldest.key == nullptr) break;
+        const bool may_have_run = !oldest.record->was_abandoned;
         if (const auto forgotten = forget(oldest); !forgotten) return forgotten;
+        if (may_have_run) ++early_evictions_;
     }
     return {};
 }
@@ -42056,6 +42178,8 @@ public:
 
     virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
     virtual void left_behind(const std::string& what) = 0;
+
+    virtual void risky_option(const char* what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
 
@@ -42550,6 +42674,8 @@ public:
     record_log& operator=(record_log&&) noexcept = default;
     ~record_log() = default;
 
+    [[nodiscard]] bool was_created() const noexcept { return was_created_; }
+
     [[nodiscard]] std::uint64_t next() const noexcept { return next_; }
 
     [[nodiscard]] std::uint64_t synced() const noexcept { return std::max(synced_, covered_); }
@@ -42632,6 +42758,7 @@ private:
     detail::progress_file<Files> progress_;
     record_log_options options_;
     std::uint32_t salt_ = 0;
+    bool was_created_ = false;
 
     std::vector<segment> segments_;
 
@@ -42928,6 +43055,7 @@ auto record_log<Files>::recover() -> result<void> {
     }
     if (covered_ != 0) return detail::log_error(record_log_errc::missing, files_.directory());
     if (!options_.create) return no_log;
+    was_created_ = true;
     if (const auto done = repair(); !done.has_value()) return done;
     return begin_segment();
 }
@@ -44798,6 +44926,8 @@ void hosted<P>::receive(const std::string& from, channel via, reader& r) {
     remember_version(from, newest);
     const message& decoded = **m;
     step([&] {
+        if constexpr (requires { protocol_.note_sender_version(newest); })
+            protocol_.note_sender_version(newest);
         const auto taken = protocol_.receive(from, decoded, now(), out_);
         if (taken.has_value()) return;
         ++host_->status_.refused;
@@ -48705,9 +48835,7 @@ public:
 
     expected<bool, recorded_error> sort() {
         pass_midnight(events_);
-        const auto untimed = std::find_if(events_.begin(), events_.end(), [](const auto& e) {
-            return !e.process.empty() && !e.time.has_value();
-        });
+        const auto untimed = std::find_if(events_.begin(), events_.end(), lacks_time);
         if (times_ascend(events_)) {
             if (is_indexed_ || untimed == events_.end()) return false;
             return check_indices();
@@ -48722,9 +48850,17 @@ public:
         return sort_by_time();
     }
 
+    [[nodiscard]] bool rests_on_lines() const {
+        return !is_indexed_ && std::any_of(events_.begin(), events_.end(), lacks_time);
+    }
+
 private:
 
     using key = std::tuple<std::optional<event_time>, int, std::size_t>;
+
+    static bool lacks_time(const event_place& e) {
+        return !e.process.empty() && !e.time.has_value();
+    }
 
     static unexpected<recorded_error> error(recorded_errc code, const event_place& e) {
         return unexpected(recorded_error{code, e.line, e.column});
@@ -49088,6 +49224,8 @@ struct recorded_events {
     std::vector<std::string> skipped_fields = {};
 
     bool is_ordered_by_time = false;
+
+    bool is_ordered_by_lines_alone = false;
 };
 
 [[nodiscard]] inline expected<recorded_events, recorded_error> parse_events(
@@ -49475,6 +49613,7 @@ inline expected<recorded_events, recorded_error> in_order(found_events found) {
     for (const event_place& p : places) sorted.push_back(std::move(events[p.event]));
     events = std::move(sorted);
     found.all.is_ordered_by_time = *by_time;
+    found.all.is_ordered_by_lines_alone = order.rests_on_lines();
     return std::move(found.all);
 }
 
@@ -71926,6 +72065,19 @@ struct stored_entry {
     Value value;
 };
 
+struct store_label {
+
+    std::uint64_t cluster_name = 0;
+    std::uint64_t first_ring = 0;
+    causality::hybrid_timestamp served{};
+    causality::hybrid_timestamp
+        repaired{};
+
+    causality::hybrid_timestamp purgeable{};
+
+    friend bool operator==(const store_label&, const store_label&) = default;
+};
+
 enum class store_errc : std::uint8_t {
 
     no_space,
@@ -71966,6 +72118,7 @@ enum class store_action : std::uint8_t {
     scan,
     read_mark,
     set_mark,
+    set_label,
 };
 
 template <class Key, replicated_value Value>
@@ -72001,6 +72154,10 @@ struct store_operation {
         false;
 
     causality::hybrid_timestamp future{};
+
+    causality::hybrid_timestamp purgeable =
+        causality::hybrid_timestamp::from_word(~std::uint64_t{0});
+    store_label label{};
 };
 
 template <class Key, replicated_value Value>
@@ -72022,6 +72179,7 @@ struct store_result {
 
     std::vector<std::uint64_t> oversize{};
     std::vector<std::uint64_t> damaged{};
+    std::optional<store_label> label{};
 
 };
 
@@ -72038,7 +72196,18 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
 
 namespace detail {
 
+template <class Store>
+concept labelled_store = requires(Store& store, const store_label& label) {
+    { store.label() } -> std::same_as<store_label>;
+    store.set_label(label);
+};
+
 inline constexpr std::uint64_t incomplete_mark = std::uint64_t{1} << 62;
+
+template <class Key, replicated_value Value>
+bool is_forgotten(const Value& value, const store_operation<Key, Value>& o) {
+    return is_deleted_before(value, o.forgotten) && value.changed() <= o.purgeable;
+}
 
 template <class Key, replicated_value Value>
 bool can_travel(const Value& value, const store_operation<Key, Value>& o,
@@ -72069,9 +72238,10 @@ expected<void, store_errc> change(Store& store, const store_operation<Key, Value
     if (*found && !is_update && is_deleted_before(o.value, o.forgotten) &&
         now.value.changed() >= o.forgotten)
         return {};
-    if (*found && (is_update || o.value.changed() >= o.forgotten) &&
-        is_deleted_before(now.value, o.forgotten))
-        now = {.value = {}, .is_held = now.is_held};
+    const bool drops_deletion =
+        is_update ? is_forgotten(now.value, o)
+                  : o.value.changed() >= o.forgotten && is_deleted_before(now.value, o.forgotten);
+    if (*found && drops_deletion) now = {.value = {}, .is_held = now.is_held};
     if (is_update) {
         write_stamp stamp = o.stamp;
         if (now.life == 0 || now.life >> 32 != stamp.writer.incarnation >> 32)
@@ -72091,7 +72261,7 @@ expected<void, store_errc> change(Store& store, const store_operation<Key, Value
     const bool was_held = *found && now.is_held;
     now.is_held = o.is_held && (!*found || now.is_held);
 
-    if (!*found && is_deleted_before(now.value, o.forgotten)) return {};
+    if (!*found && is_forgotten(now.value, o)) return {};
     result.after = fingerprint_of(secret, o.key, now.value);
     if (result.after == result.before && now.is_held == was_held) return {};
 
@@ -72204,8 +72374,7 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
         case store_action::read: {
             stored<Value> now;
             const auto found = store.get(o.token, o.key, now);
-            result.value =
-                detail::is_deleted_before(now.value, o.forgotten) ? Value() : std::move(now.value);
+            result.value = detail::is_forgotten(now.value, o) ? Value() : std::move(now.value);
             result.is_held = now.is_held;
             result.outcome =
                 found.has_value() ? expected<void, store_errc>() : unexpected(found.error());
@@ -72221,9 +72390,14 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
         case store_action::read_mark:
             result.outcome = {};
             result.mark = store.mark();
+            if constexpr (detail::labelled_store<Store>) result.label = store.label();
             break;
         case store_action::set_mark:
             result.outcome = store.set_mark(o.token);
+            if (result.outcome.has_value()) result.outcome = store.commit();
+            break;
+        case store_action::set_label:
+            if constexpr (detail::labelled_store<Store>) result.outcome = store.set_label(o.label);
             if (result.outcome.has_value()) result.outcome = store.commit();
             break;
     }
@@ -72232,6 +72406,30 @@ void carry_out(Store& store, const store_operation<Key, Value>& o, const hash_ke
 }
 
 }
+
+template <>
+struct coterie::codec<coterie::replication::store_label> {
+    static void encode(writer& w, const replication::store_label& label) {
+        w.fixed(version);
+        w.fixed(label.cluster_name);
+        w.fixed(label.first_ring);
+        encode_to(w, label.served);
+        encode_to(w, label.repaired);
+        encode_to(w, label.purgeable);
+    }
+    static expected<replication::store_label, decode_error> decode(reader& r) {
+        if (r.fixed<std::uint8_t>() != version) r.fail(decode_errc::unsupported_version);
+        const replication::store_label label{.cluster_name = r.fixed<std::uint64_t>(),
+                                             .first_ring = r.fixed<std::uint64_t>(),
+                                             .served = r.value<causality::hybrid_timestamp>(),
+                                             .repaired = r.value<causality::hybrid_timestamp>(),
+                                             .purgeable = r.value<causality::hybrid_timestamp>()};
+        return r.result(label);
+    }
+
+private:
+    static constexpr std::uint8_t version = 1;
+};
 
 // <coterie/replication/store_event.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
@@ -72304,12 +72502,22 @@ enum class store_message_errc : std::uint8_t {
     not_asked,
 
     not_expected,
+
+    outdated_store,
+
+    other_cluster,
 };
 
 [[nodiscard]] constexpr const char* describe(store_message_errc code) noexcept {
     switch (code) {
         case store_message_errc::not_asked: return "unsolicited response";
         case store_message_errc::not_expected: return "unexpected message type";
+        case store_message_errc::outdated_store:
+            return "this node was away for longer than the grace period, and its store could "
+                   "revive deleted keys: start it with an empty store";
+        case store_message_errc::other_cluster:
+            return "the store of this node belongs to another cluster: start it with its own store "
+                   "or an empty one, or set is_restored";
     }
     return "unknown error of a store message";
 }
@@ -72367,6 +72575,8 @@ struct write_options {
     bool is_sloppy = false;
 
     std::chrono::nanoseconds timeout{0};
+
+    bool is_durable = true;
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(timeout);
@@ -73693,6 +73903,8 @@ public:
 
     void run_on(const host_traits& host);
 
+    void note_sender_version(std::uint8_t newest) noexcept { sender_has_tags_ = newest > 1; }
+
     void start(steady_time now, output& out);
     result<void> receive(const std::string& from, const message& m, steady_time now, output& out);
     void tick(steady_time now, output& out);
@@ -73885,6 +74097,7 @@ private:
     std::uint64_t sequence_ = 0;
     std::uint64_t refused_tag_ = 0;
     std::uint64_t untagged_epoch_ = 0;
+    bool sender_has_tags_ = false;
 
     steady_time untagged_from_{};
     std::optional<steady_time> warned_at_{};
@@ -74390,6 +74603,12 @@ public:
     [[nodiscard]] std::optional<steady_time> current_as_of(std::uint64_t token,
                                                            steady_time now) const;
 
+    [[nodiscard]] std::optional<steady_time> repaired_as_of(steady_time now) const;
+
+    [[nodiscard]] bool is_lost(const std::string& node) const noexcept {
+        return std::ranges::find(lost_, node) != lost_.end();
+    }
+
     [[nodiscard]] std::size_t size() const noexcept { return ranges_.size(); }
 
     [[nodiscard]] std::size_t complete() const noexcept {
@@ -74436,9 +74655,7 @@ private:
         return !r.is_complete || (r.is_shrinking && static_cast<std::size_t>(std::ranges::count_if(
                                                         r.peers, is_done)) < without_write(r));
     }
-    [[nodiscard]] bool is_lost(const range_peer& p) const noexcept {
-        return std::ranges::find(lost_, p.name) != lost_.end();
-    }
+    [[nodiscard]] bool is_lost(const range_peer& p) const noexcept { return is_lost(p.name); }
     [[nodiscard]] bool will_lack_writes(const ring_view& view, std::uint64_t token) const;
     range_peer* find(const comparison& c) noexcept;
     void add(held_range r);
@@ -74638,6 +74855,21 @@ inline std::optional<steady_time> held_ranges::current_as_of(std::uint64_t token
     if (times.size() < others) return std::nullopt;
     std::ranges::sort(times);
     return times[times.size() - others];
+}
+
+inline std::optional<steady_time> held_ranges::repaired_as_of(steady_time now) const {
+    if (ranges_.empty()) return std::nullopt;
+    std::optional<steady_time> earliest = now;
+    std::vector<std::optional<steady_time>> times;
+    for (const held_range& r : ranges_) {
+        times.clear();
+        for (const range_peer& p : r.peers)
+            if (!is_lost(p)) times.push_back(p.was_complete ? p.compared : std::nullopt);
+        std::ranges::sort(times);
+        const std::size_t others = std::min(times.size(), (r.peers.size() + 1) / 2);
+        if (others > 0) earliest = std::min(earliest, times[times.size() - others]);
+    }
+    return earliest;
 }
 
 }
@@ -76117,6 +76349,8 @@ struct replica_options {
 
     std::size_t scan_rate = std::size_t{1} << 20;
 
+    std::string_view cluster{};
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(grace);
         COTERIE_DETAIL_REFUSE_OVERFLOW(hint_retry);
@@ -76176,6 +76410,10 @@ struct replica_status {
 
     std::uint64_t clock_error = 0;
 
+    std::uint64_t store_refused = 0;
+
+    std::uint64_t store_unchecked = 0;
+
     void append_to(std::string& out) const {
         append_field(out, "ring", ring);
         append_field(out, "waiting", waiting);
@@ -76205,6 +76443,8 @@ struct replica_status {
         append_field(out, "needs_ring", needs_ring);
         append_field(out, "ready_for", ready_for);
         append_field(out, "clock_error", clock_error);
+        append_field(out, "store_refused", store_refused);
+        append_field(out, "store_unchecked", store_unchecked);
     }
 };
 
@@ -76262,6 +76502,7 @@ public:
     void run_on(const host_traits& host) noexcept {
         identity_.boot += coterie::detail::mix64(host.boot);
         limits_ = detail::payload_limits(host);
+        name_cluster(host.cluster);
     }
 
     void start(steady_time now, output& out);
@@ -76289,7 +76530,22 @@ private:
         question,
         reindex,
         scan,
+        label,
         other
+    };
+
+    enum class standing : std::uint8_t {
+        usable,
+        unread,
+        catching_up,
+        awaiting_reports,
+        outdated,
+        of_other_cluster
+    };
+
+    struct peer_report {
+        steady_time received;
+        causality::hybrid_timestamp repaired;
     };
 
     struct task {
@@ -76421,10 +76677,38 @@ private:
     [[nodiscard]] bool may_have_old_view() const noexcept {
         return is_serving_paused_ || view_.number() < needed_ring_;
     }
+
+    [[nodiscard]] bool is_paused() const noexcept {
+        return may_have_old_view() || is_store_withheld();
+    }
     void on_mark(std::uint64_t mark);
     bool judge_mark(steady_time now, output& out);
     void update_mark(bool is_complete, output& out);
     void tell_ready(output& out);
+
+    void name_cluster(std::string_view name) noexcept {
+        if (label_.cluster_name == 0 && !name.empty()) label_.cluster_name = number_of(name);
+    }
+    [[nodiscard]] bool is_store_withheld() const noexcept {
+        return standing_ != standing::usable && standing_ != standing::catching_up;
+    }
+    [[nodiscard]] expected<void, error> store_verdict() const noexcept;
+    [[nodiscard]] std::string why_store_not_usable(steady_time now) const;
+    [[nodiscard]] std::chrono::milliseconds longest_absence() const noexcept;
+    [[nodiscard]] causality::hybrid_timestamp purgeable() const noexcept;
+    [[nodiscard]] causality::hybrid_timestamp repaired_to_report() const noexcept;
+    [[nodiscard]] causality::hybrid_timestamp repaired_in_ring() const;
+    [[nodiscard]] bool has_just_reported(const std::string& peer, steady_time now) const;
+    [[nodiscard]] std::string find_unreported_peer(steady_time now) const;
+    void on_label(const std::optional<store_label>& found, steady_time now, output& out);
+    void review_store(steady_time now, output& out);
+    void judge_absence(steady_time now);
+    void note_repairs(steady_time now);
+    void advance_purgeable(steady_time now);
+    void write_label(output& out);
+    void send_report(const std::string& to, std::uint64_t request, output& out);
+    bool take_report(const address& from, const message& m, steady_time now, output& out);
+    bool admits(const address& peer, steady_time now, output& out);
 
     store_identity<Key> identity_;
     replica_options options_;
@@ -76475,6 +76759,23 @@ private:
     bool is_mark_judged_ = false;
     steady_time rejoin_at_;
     std::uint64_t told_ready_ = 0;
+
+    static constexpr std::uint64_t report_request =
+        message::replica_request | (clock_probe_bit - 1);
+    static constexpr std::uint64_t report_response = report_request - 1;
+    static constexpr std::chrono::seconds review_interval{1};
+    static constexpr std::chrono::seconds report_lifetime{10};
+    standing standing_ = standing::usable;
+    store_label label_;
+    std::optional<store_label> stored_label_;
+    std::optional<steady_time> repaired_at_;
+    causality::hybrid_timestamp newest_deletion_;
+    bool is_overdue_ = false;
+    std::map<std::string, peer_report> reports_;
+    steady_time purgeable_held_until_;
+    steady_time withheld_at_ = steady_time::min();
+    std::optional<steady_time> next_review_;
+    steady_time next_reports_ = steady_time::min();
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;
@@ -76725,7 +77026,8 @@ public:
                                      shared& state) {
         reader r(entry.bytes, coterie::detail::stored_limits());
         if (r.boolean()) {
-            if (!has_own_signature(r)) return unexpected("it holds another type of value");
+            if (!crdt::detail::reads_signature_of<State>(r))
+                return unexpected("it holds another type of value");
             stored_.start = r.value<causality::replica_id>();
             const auto witnesses = r.value<std::vector<std::string>>();
             stored_.witnesses = {witnesses.begin(), witnesses.end()};
@@ -76787,15 +77089,6 @@ private:
         }
         encode_to(w, content);
         return entry;
-    }
-
-    [[nodiscard]] static bool has_own_signature(reader& r) {
-        std::vector<std::byte> bytes;
-        writer w(bytes);
-        crdt::detail::signature<State>::write(w);
-        reader own(bytes);
-        crdt::detail::check_tree(own, r);
-        return r.ok();
     }
 
     std::size_t max_record_;
@@ -77034,8 +77327,11 @@ struct link_header {
     bool wants_reply = false;
     bool declines_handoff = false;
     bool is_departing = false;
+    bool is_in_memory = false;
+
+    std::vector<std::byte> type{};
     COTERIE_FIELDS(session, receiver, number, incarnation, level, round, response, offer,
-                   wants_reply, declines_handoff, is_departing)
+                   wants_reply, declines_handoff, is_departing, is_in_memory, type)
 
     friend bool operator==(const link_header&, const link_header&) = default;
 };
@@ -77216,6 +77512,9 @@ public:
 
     void set_incarnation(std::uint64_t incarnation) noexcept { own_.incarnation = incarnation; }
     void decline_handoffs() noexcept { own_.declines_handoff = true; }
+    void keep_in_memory() noexcept { own_.is_in_memory = true; }
+
+    void count_only_disks() noexcept { counts_memory_ = false; }
 
     [[nodiscard]] shared& state() noexcept { return exchange_.state(); }
     [[nodiscard]] const shared& state() const noexcept { return exchange_.state(); }
@@ -77258,8 +77557,14 @@ public:
 
     [[nodiscard]] std::vector<std::uint64_t> confirmed() const;
 
+    [[nodiscard]] std::string describe_holders(std::uint64_t position) const;
+
     [[nodiscard]] bool was_confirmed(std::uint64_t position) const noexcept {
         return most_confirmed_ > 0 && most_confirmed_ >= position;
+    }
+
+    [[nodiscard]] bool was_replicated(std::uint64_t position) const noexcept {
+        return most_confirmed_by_replica_ >= position;
     }
 
     [[nodiscard]] bool was_ledger_confirmed(std::uint64_t position) const noexcept {
@@ -77306,11 +77611,14 @@ private:
         return exchange_.next();
     }
 
+    [[nodiscard]] bool counts_as_replica(const link& peer) const noexcept {
+        return counts_memory_ || !peer.start.heard.is_in_memory;
+    }
     void note_peer_change();
     void note_versions();
     expected<void, crdt::anti_entropy_errc> take_exchange(
         link& from, const crdt::anti_entropy_message<shared>& m, steady_time now, output& out);
-    void take_header(link& from, const link_header& header, steady_time now);
+    [[nodiscard]] bool take_header(link& from, const link_header& header, steady_time now);
     void take_report(link& from, const progress_report& report, steady_time now);
     [[nodiscard]] link_header header_for(const link& to) const noexcept;
     [[nodiscard]] steady_time time_to_talk(const link& to) const noexcept;
@@ -77351,7 +77659,9 @@ private:
     std::uint64_t peer_changes_ = 0;
     std::uint64_t version_ = 1;
     std::uint64_t most_confirmed_ = 0;
+    std::uint64_t most_confirmed_by_replica_ = 0;
     std::uint64_t most_confirmed_with_ledger_ = 0;
+    bool counts_memory_ = true;
 
     std::chrono::nanoseconds relay_delay_;
     std::deque<held_delta> held_;
@@ -77531,15 +77841,16 @@ public:
         queues_[peers].push_back({number, position});
     }
 
-    bool remove(std::uint64_t number) {
+    std::optional<std::uint64_t> remove(std::uint64_t number) {
         for (auto& [peers, queue] : queues_) {
 
             const auto found = std::ranges::lower_bound(queue, number, {}, &update::number);
             if (found == queue.end() || found->number != number) continue;
+            const std::uint64_t position = found->position;
             queue.erase(found);
-            return true;
+            return position;
         }
-        return false;
+        return std::nullopt;
     }
 
     template <class Done>
@@ -77583,6 +77894,8 @@ struct replicator_options {
 
     crdt::anti_entropy_options
         exchange{};
+
+    bool counts_memory = false;
 
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(catch_up_time);
@@ -77673,17 +77986,19 @@ public:
         return result();
     }
 
-    static coterie::detail::abandoned abandon(auto& replica, std::uint64_t number,
-                                              steady_time  , auto& out) {
-        replica.stop_waiting(number, out);
+    coterie::detail::abandoned abandon(auto& replica, std::uint64_t number, steady_time  ,
+                                       auto& out) {
+        holders_ = replica.abandon_update(number, out);
         return coterie::detail::abandoned::in_flight;
     }
+    [[nodiscard]] const std::string& awaited() const noexcept { return holders_; }
 
 private:
     F change_;
     update_options options_;
     read_quorum quorum_;
     std::string peer_;
+    std::string holders_;
 };
 
 template <class Value, class Query>
@@ -77722,7 +78037,10 @@ public:
 
     std::optional<result> poll(auto& replica, steady_time now, auto& out) {
         if (round_ == 0) round_ = replica.ask_peers();
-        awaited_ = replica.reclaim_quota(name_, round_, now, out);
+        const std::optional<std::string> awaited = replica.reclaim_quota(name_, round_, now, out);
+        if (!awaited.has_value())
+            return result(unexpected(error{.reason = name_ + " is no known node"}));
+        awaited_ = *awaited;
         if (!awaited_.empty()) return std::nullopt;
         return result();
     }
@@ -77930,7 +78248,9 @@ public:
     expected<std::uint64_t, crdt::crdt_errc> update(Change&& change, const update_options& options,
                                                     steady_time now, output& out);
 
-    void stop_waiting(std::uint64_t number, output& out);
+    void stop_waiting(std::uint64_t number, output& out) { abandon_update(number, out); }
+
+    std::string abandon_update(std::uint64_t number, output& out);
 
     void catch_up_by(steady_time  ) noexcept {}
 
@@ -77945,8 +78265,8 @@ public:
 
     [[nodiscard]] std::vector<std::string> awaited_nodes() const;
 
-    std::string reclaim_quota(const std::string& name, std::uint64_t round, steady_time now,
-                              output& out);
+    std::optional<std::string> reclaim_quota(const std::string& name, std::uint64_t round,
+                                             steady_time now, output& out);
 
     void add_peer(const std::string& name);
 
@@ -78107,6 +78427,7 @@ private:
     bool is_intact_ = true;
 
     estate estate_;
+    std::set<std::string> given_up_;
     stop_state stop_;
     bool is_ledger_changed_ = false;
     steady_time alone_until_;
@@ -79248,7 +79569,10 @@ expected<std::uint64_t, not_sent> basic_coordinator<Key, Value, Mistakes>::begin
     const unsigned dw = options.dw;
     if (dw > 0 && !demand(q, q.on_disk, dw, 0, options.level, true))
         return unexpected(not_sent::invalid_option);
-    q.answers = {.applied = options.w == 0 || dw < options.w, .durable = dw > 0};
+    if (dw > 0)
+        q.answers = {.applied = options.w == 0 || dw < options.w, .durable = true};
+    else
+        q.answers = {.applied = !options.is_durable, .durable = options.is_durable};
     (void)begin_votes(q, q.votes, q.needs);
     if (dw > 0) (void)begin_votes(q, q.disks, q.on_disk);
     if (q.is_sloppy && !q.votes->failures().empty()) find_candidates(q);
@@ -79279,7 +79603,8 @@ template <class What>
 void basic_coordinator<Key, Value, Mistakes>::send(request& q, unsigned slot, What&& what,
                                                    output& out) {
     auto& sent = out.messages.emplace_back();
-    sent.via = options_.via;
+
+    sent.via = q.at == phase::updating ? channel::stream : options_.via;
     sent.to = at(q, slot).name;
     sent.message.request = q.id;
     sent.message.ring = q.ring;
@@ -79926,9 +80251,12 @@ void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
     items_.run_on({.limits = limits_});
     rejoin_at_ = saturating_add(now, options_.rejoin_delay);
-    if (compares()) {
+    if (compares() || label_.cluster_name != 0) {
 
+        standing_ = standing::unread;
         ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
+    }
+    if (compares()) {
         ask_for_page(out);
     } else if (options_.page_interval.count() > 0) {
         next_page_ = now;
@@ -79953,7 +80281,12 @@ void basic_replica<Key, Value, Mistakes>::note_change(std::uint64_t token, std::
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& out) {
-    if (!judge_mark(now, out)) return next_comparison_.reset();
+    if (!judge_mark(now, out)) {
+
+        for (comparison& c : comparisons_) end(c, false, now, out);
+        drop_ended();
+        return next_comparison_.reset();
+    }
     tell_ready(out);
     items_.tick(now, found_);
     pass_on(now, out);
@@ -80053,7 +80386,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
                                                         const address& from, steady_time now,
                                                         output& out) {
 
-    if (!is_mark_judged_) return;
+    if (!is_mark_judged_ || is_store_withheld()) return;
     if (!c.part.is_answer) {
 
         if (!c.is_complete) rejoin_at_ = steady_time::min();
@@ -80255,8 +80588,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::is_ours(std::uint64_t token) const {
 
-    return newest_ring_ > view_.number() || may_have_old_view() ||
-           is_replica(identity_.name, token);
+    return newest_ring_ > view_.number() || is_paused() || is_replica(identity_.name, token);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -80281,6 +80613,8 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
                                                         bool is_held, steady_time now,
                                                         output& out) {
+    if (is_store_withheld() || !admits(t.from, now, out))
+        return hints_.call_again(t.from, saturating_add(now, options_.hint_retry));
 
     if (is_held && clock_->awaits_time())
         return hints_.call_again(t.from, saturating_add(now, clock_->patience));
@@ -80366,6 +80700,259 @@ void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Valu
 
 }
 
+// <coterie/replication/impl/leaderless/replica_label.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
+
+namespace detail {
+
+inline constexpr auto end_of_time = causality::hybrid_timestamp::from_word(~std::uint64_t{0});
+
+[[nodiscard]] constexpr std::chrono::milliseconds time_between(
+    causality::hybrid_timestamp from, causality::hybrid_timestamp to) noexcept {
+    return std::chrono::milliseconds(to.word() >> 16) -
+           std::chrono::milliseconds(from.word() >> 16);
+}
+
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+auto basic_replica<Key, Value, Mistakes>::store_verdict() const noexcept -> expected<void, error> {
+    if (standing_ == standing::outdated) return unexpected(error::outdated_store);
+    if (standing_ == standing::of_other_cluster) return unexpected(error::other_cluster);
+    return {};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::why_store_not_usable(steady_time now) const {
+    if (const auto verdict = store_verdict(); !verdict.has_value())
+        return describe(verdict.error());
+    if (standing_ == standing::unread) return "has not read its store yet";
+    const std::string cause = "was down for longer than the grace period, and waits ";
+    if (standing_ == standing::awaiting_reports)
+        return cause + "for " + find_unreported_peer(now) + ": start that node, or accept its loss";
+    return cause + "until it has compared its ranges";
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::chrono::milliseconds basic_replica<Key, Value, Mistakes>::longest_absence() const noexcept {
+
+    const auto grace = std::chrono::floor<std::chrono::milliseconds>(options_.grace);
+    return std::max<std::chrono::milliseconds>(grace, 4 * review_interval);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::purgeable() const noexcept {
+    if (is_store_withheld()) return {};
+    return compares() && stored_label_.has_value() ? stored_label_->purgeable : detail::end_of_time;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_label(const std::optional<store_label>& found,
+                                                   steady_time now, output& out) {
+    counts_.store_unchecked = found.has_value() ? 0 : 1;
+    store_label label = found.value_or(store_label());
+
+    const auto adopt = [this](std::uint64_t& stored, std::uint64_t own) {
+        if (stored == 0 || options_.is_restored) stored = own;
+        return own == 0 || own == stored;
+    };
+    if (adopt(label.cluster_name, label_.cluster_name) &&
+        adopt(label.first_ring, label_.first_ring)) {
+        standing_ = standing::usable;
+        label_ = label;
+        stored_label_ = found;
+
+        if (label_.repaired == causality::hybrid_timestamp()) repaired_at_ = now;
+
+        purgeable_held_until_ = clock_->is_alone() ? now : saturating_add(now, report_lifetime);
+        if (found.has_value()) next_review_ = now;
+        if (found.has_value() && compares()) judge_absence(now);
+    } else {
+        standing_ = standing::of_other_cluster;
+    }
+    resume_deferred(now, out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::review_store(steady_time now, output& out) {
+    next_review_.reset();
+    if (!stored_label_.has_value()) return;
+    if (!compares()) return write_label(out);
+    next_review_ = saturating_add(now, review_interval);
+
+    judge_absence(now);
+    note_repairs(now);
+    judge_absence(now);
+
+    if (now >= next_reports_) {
+        advance_purgeable(now);
+        std::erase_if(reports_, [&](const auto& report) {
+            return !view_.has_node(report.first) && !has_just_reported(report.first, now);
+        });
+        const auto routine =
+            std::min<std::chrono::milliseconds>(longest_absence() / 16, std::chrono::minutes(1));
+        next_reports_ = saturating_add(now, is_overdue_ ? review_interval : routine);
+        for (const placement::node& n : view_.now().nodes())
+            if (n.name != identity_.name) send_report(n.name, report_request, out);
+    }
+    write_label(out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::judge_absence(steady_time now) {
+
+    const auto age_of_label = [&](causality::hybrid_timestamp time) {
+        return detail::time_between(time, clock_->future(now));
+    };
+    const bool was_overdue = is_overdue_;
+    is_overdue_ = repaired_at_.has_value()
+                      ? now - *repaired_at_ > longest_absence()
+                      : std::chrono::abs(age_of_label(label_.repaired)) > longest_absence();
+
+    if (is_overdue_ != was_overdue) next_reports_ = now;
+
+    standing next = standing::usable;
+    if (is_overdue_ && label_.repaired < label_.purgeable)
+        next = standing::outdated;
+    else if (is_overdue_ && age_of_label(label_.served) > longest_absence())
+        next =
+            find_unreported_peer(now).empty() ? standing::catching_up : standing::awaiting_reports;
+
+    if (next == standing_) return;
+    if (!is_store_withheld()) withheld_at_ = now;
+    standing_ = next;
+    compare_now(now);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::note_repairs(steady_time now) {
+    if (clock_->awaits_time()) return;
+    if (!is_paused()) repaired_at_ = std::max(repaired_at_, ranges_.repaired_as_of(now));
+
+    if (is_indexed_ && items_.status().items == 0) repaired_at_ = now;
+    if (standing_ == standing::usable) label_.served = clock_->before({}, now);
+    if (!repaired_at_.has_value()) return;
+
+    const std::chrono::milliseconds margin(tolerance);
+
+    const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - *repaired_at_);
+    label_.repaired = clock_->before(age + 2 * margin, now);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::advance_purgeable(steady_time now) {
+    if (is_paused() || now < purgeable_held_until_ || newest_deletion_ <= label_.purgeable) return;
+    const auto repaired = std::min(repaired_in_ring(), clock_->before({}, now));
+    const auto half = static_cast<std::uint64_t>(longest_absence().count() / 2);
+    const auto limit = causality::hybrid_timestamp::from_word(
+        repaired.word() - std::min(repaired.word(), half << 16));
+    label_.purgeable = std::max(label_.purgeable, std::min(newest_deletion_, limit));
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::repaired_in_ring() const {
+    const placement::hash_ring& ring = view_.now();
+    causality::hybrid_timestamp earliest = detail::end_of_time;
+    std::vector<causality::hybrid_timestamp> times;
+    std::uint64_t token = 0;
+    do {
+        times.clear();
+        for (const placement::node_index n : ring.replicas(token)) {
+            const std::string& name = ring.nodes()[n].name;
+            if (name == identity_.name)
+                times.push_back(repaired_to_report());
+            else if (!ranges_.is_lost(name))
+                times.push_back(reports_.contains(name) ? reports_.at(name).repaired
+                                                        : causality::hybrid_timestamp());
+        }
+        std::ranges::sort(times);
+        if (!times.empty()) earliest = std::min(earliest, times[(times.size() - 1) / 2]);
+        token = ring.same_until(token) + 1;
+    } while (token != 0);
+    return earliest;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::write_label(output& out) {
+    const store_label stored = stored_label_.value_or(label_);
+    const auto has_moved = [&](causality::hybrid_timestamp store_label::* time) {
+        return std::chrono::abs(detail::time_between(stored.*time, label_.*time)) >
+               longest_absence() / 256;
+    };
+    const bool has_changed = stored.cluster_name != label_.cluster_name ||
+                             stored.first_ring != label_.first_ring ||
+                             has_moved(&store_label::served) || has_moved(&store_label::repaired) ||
+                             has_moved(&store_label::purgeable);
+    if (!has_changed || is_closed_) return;
+    stored_label_ = label_;
+    ask({.action = store_action::set_label, .label = label_}, {.what = purpose::label}, out);
+    unsynced_.push_back({.to = {}, .what = {}});
+    begin_sync(out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::repaired_to_report()
+    const noexcept {
+    if (!compares() || !stored_label_.has_value()) return detail::end_of_time;
+    return ranges_.complete() == ranges_.size() ? label_.repaired : causality::hybrid_timestamp();
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::send_report(const std::string& to, std::uint64_t request,
+                                                      output& out) {
+    const std::uint64_t is_catching_up = is_overdue_ && standing_ != standing::outdated ? 1 : 0;
+    answer(to, request,
+           fetch_request{{label_.purgeable.word(), repaired_to_report().word(), is_catching_up}},
+           out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::take_report(const address& from, const message& m,
+                                                      steady_time now, output& out) {
+    if (m.request != report_request && m.request != report_response) return false;
+    if (standing_ == standing::unread || standing_ == standing::of_other_cluster) return true;
+    peer_report report{.received = now, .repaired = detail::end_of_time};
+    const auto* const fetch = std::get_if<fetch_request>(&m.what);
+    if (fetch != nullptr && fetch->tokens.size() >= 3) {
+        label_.purgeable =
+            std::max(label_.purgeable, causality::hybrid_timestamp::from_word(fetch->tokens[0]));
+        report.repaired = causality::hybrid_timestamp::from_word(fetch->tokens[1]);
+        if (fetch->tokens[2] != 0) purgeable_held_until_ = saturating_add(now, report_lifetime);
+        if (m.request == report_request) send_report(from, report_response, out);
+    }
+    if (!compares() || !stored_label_.has_value()) return true;
+    reports_[from] = report;
+    judge_absence(now);
+    return true;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::admits(const address& peer, steady_time now,
+                                                 output& out) {
+
+    if (next_review_.has_value() && now >= *next_review_) review_store(now, out);
+    if (!is_overdue_ || peer == identity_.name || has_just_reported(peer, now)) return true;
+    send_report(peer, report_request, out);
+    return false;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+bool basic_replica<Key, Value, Mistakes>::has_just_reported(const std::string& peer,
+                                                            steady_time now) const {
+    const auto report = reports_.find(peer);
+    return report != reports_.end() && now - report->second.received <= report_lifetime;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::find_unreported_peer(steady_time now) const {
+    for (const placement::node& n : view_.now().nodes())
+        if (n.name != identity_.name && !has_just_reported(n.name, now) && !ranges_.is_lost(n.name))
+            return n.name;
+    return {};
+}
+
+}
+
 // <coterie/replication/impl/leaderless/replica_lifecycle.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -80383,6 +80970,9 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
     COTERIE_ASSERT(identity_.token_of != nullptr);
 
     options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
+    options_.compare_interval =
+        std::min<std::chrono::nanoseconds>(options_.compare_interval, longest_absence() / 4);
+    name_cluster(std::exchange(options_.cluster, {}));
     adopt_view();
     begin_life({});
 }
@@ -80420,6 +81010,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.other_cluster = items_.status().refused_other_cluster;
     s.blocked = blocked_.size();
     s.clock_error = static_cast<std::uint64_t>(std::chrono::abs(clock_->error()).count());
+    s.store_refused = store_verdict().has_value() ? 0 : 1;
     const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
     if (is_verify_wanted_ || is_verifying_)
         s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
@@ -80429,6 +81020,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
     probe_clocks(now, out);
+    if (next_review_.has_value() && now >= *next_review_) review_store(now, out);
     while (waiting_.size() < options_.max_waiting) {
         const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
         if (!next.has_value()) break;
@@ -80459,6 +81051,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
     };
     add(next_page_);
     add(deferred_until_);
+    add(next_review_);
     add(blocked_.next_deadline());
     add(sent_parts_.next_deadline());
     add(received_parts_.next_deadline());
@@ -80530,6 +81123,7 @@ bool basic_replica<Key, Value, Mistakes>::has_keys_of_others() const {
 template <class Key, replicated_value Value, class Mistakes>
 std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
                                                                output& out) {
+    if (standing_ != standing::usable) return why_store_not_usable(now);
     if (may_have_old_view()) return "waits for the current view of the ring";
     if (compares() && !is_mark_judged_) return "has not read its store yet";
     if (probed_at_ < since || now >= probed_at_ + poll_interval) probe_replicas(since, now, out);
@@ -80644,6 +81238,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
     if (may_have_old_view()) return refusal::wrong_ring;
+    if (is_store_withheld()) return refusal::incomplete;
     if (is_closed_ || waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr
@@ -80653,6 +81248,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
         return refusal::overloaded;
 
     if ((m.request & message::replica_request) != 0) return std::nullopt;
+    if (standing_ == standing::catching_up) return refusal::incomplete;
 
     const std::uint64_t own = view_.number();
     const bool is_read = std::holds_alternative<read_request<Key>>(m.what);
@@ -80672,6 +81268,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push(std::move(t));
     o.limits = limits_;
+    o.purgeable = purgeable();
 
     o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
     out.events.emplace_back().event = std::move(o);
@@ -80688,8 +81285,9 @@ expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     }
 
     if (clock_->has_probed()) probe_clocks(now, out);
-    if (!defer(from, m, now)) handle(from, m, now, out);
-    return {};
+    if (!take_report(from, m, now, out) && admits(from, now, out) && !defer(from, m, now))
+        handle(from, m, now, out);
+    return store_verdict();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -80855,11 +81453,20 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     is_page_asked_ = false;
     auto& entries = page.entries;
     const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
+
+    if (standing_ == standing::of_other_cluster && entries.empty() && counts_.passes == 0 &&
+        !page_end_.has_value()) {
+        marked_ = detail::incomplete_mark;
+        on_label(store_label(), now, out);
+    }
     if (is_indexed_) find_vanished(entries, is_last, now, out);
     const causality::hybrid_timestamp limit = surely_forgotten_before(now);
+    const causality::hybrid_timestamp future = clock_->future(now);
     for (const stored_entry<Key, Value>& e : entries) {
         if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, limit)) {
+        if (detail::is_deleted_before(e.value, future))
+            newest_deletion_ = std::max(newest_deletion_, e.value.changed());
+        if (detail::is_deleted_before(e.value, limit) && e.value.changed() <= purgeable()) {
             ++counts_.forgotten;
             forget(e.token, e.key, e.value, out);
         } else if (!is_ours(e.token)) {
@@ -80927,7 +81534,7 @@ void basic_replica<Key, Value, Mistakes>::on_damaged(std::uint64_t token, steady
     }
 
     marked_ = detail::incomplete_mark;
-    if (!may_have_old_view()) update_mark(false, out);
+    if (!is_paused()) update_mark(false, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -80968,7 +81575,7 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
     const bool is_whole = page.outcome.has_value() && !may_have_old_view() &&
-                          ranges_.complete() == ranges_.size() &&
+                          standing_ == standing::usable && ranges_.complete() == ranges_.size() &&
                           !blocked_.is_missing(t.key.first, last);
     if (is_whole) {
         std::erase_if(page.entries,
@@ -81064,12 +81671,16 @@ void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result,
         case purpose::hint: on_hint_value(t, result.value, result.is_held, now, out); break;
         case purpose::page: on_page(result, now, out); break;
         case purpose::forget: break;
-        case purpose::mark: on_mark(result.mark); break;
+        case purpose::mark:
+            on_mark(result.mark);
+            on_label(result.label, now, out);
+            break;
         case purpose::copy: on_copied(t, std::nullopt, now, out); break;
         case purpose::fetch: on_looked_up(t, result, now, out); break;
         case purpose::reindex: reindex(t.key.first, result.entries); break;
         case purpose::scan: on_scanned(t, result, out); break;
         case purpose::question:
+        case purpose::label:
         case purpose::other: break;
     }
 }
@@ -81087,7 +81698,12 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
     if (t.what == purpose::other) is_mark_unwritten_ = true;
-    if (t.what == purpose::mark) on_mark(detail::incomplete_mark);
+    if (t.what == purpose::label)
+        stored_label_ = store_label();
+    if (t.what == purpose::mark) {
+        on_mark(detail::incomplete_mark);
+        on_label(std::nullopt, now, out);
+    }
     if (t.what == purpose::copy) on_copied(t, failure, now, out);
     if (t.what == purpose::scan) on_scanned(t, result, out);
 }
@@ -81158,16 +81774,21 @@ void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, 
     if (std::holds_alternative<fetch_request>(m.what))
         return answer(from, m.request, fetch_answer<Key, Value>{.clock = clock_->respond(now)},
                       out);
+    const bool awaited_time = clock_->awaits_time();
     clock_->take(from, m.request, m.told_time(), now);
+
+    if (awaited_time) review_store(now, out);
     resume_deferred(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const message& m,
                                                 steady_time now) {
-    if (!clock_->awaits_time() || deferred_.size() >= options_.max_waiting) return false;
+    const bool is_unread = standing_ == standing::unread;
+    if (!(is_unread || clock_->awaits_time()) || deferred_.size() >= options_.max_waiting)
+        return false;
 
-    if (clock_->is_overdue(now) && from == identity_.name) return false;
+    if (!is_unread && clock_->is_overdue(now) && from == identity_.name) return false;
     const bool needs_time = std::holds_alternative<read_request<Key>>(m.what) ||
                             std::holds_alternative<write_request<Key, Value>>(m.what) ||
                             std::holds_alternative<update_request<Key, Value>>(m.what) ||
@@ -81181,7 +81802,8 @@ bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const messa
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, output& out) {
-    if (!deferred_until_.has_value() || (now < *deferred_until_ && clock_->awaits_time())) return;
+    const bool must_wait = standing_ == standing::unread || clock_->awaits_time();
+    if (!deferred_until_.has_value() || (now < *deferred_until_ && must_wait)) return;
     deferred_until_.reset();
     for (const auto& [from, m] : std::exchange(deferred_, {})) handle(from, m, now, out);
 }
@@ -81240,12 +81862,12 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_mark(std::uint64_t mark) {
     marked_ = mark;
 
-    if (!options_.is_restored) needed_ring_ = marks_.later_view(mark);
+    if (compares() && !options_.is_restored) needed_ring_ = marks_.later_view(mark);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& out) {
-    if (!compares() || !is_indexed_ || may_have_old_view()) return false;
+    if (!compares() || !is_indexed_ || is_paused()) return false;
     if (std::exchange(is_mark_judged_, true)) return true;
     next_comparison_ = now;
     const bool is_complete = marked_ == 0 ? options_.is_new_cluster : marks_.is_complete(marked_);
@@ -81450,6 +82072,8 @@ public:
                 return taken;
             }
             if (m.is_for_replica()) return copies_.receive(from, m, now, out);
+            if (!copies_.admits(from, now, out) || may_have_outdated_value(m.request))
+                return expected<void, error>();
             return requests_.receive(from, m, now, out);
         });
     }
@@ -81466,6 +82090,17 @@ public:
     }
 
 private:
+    template <class K, replicated_value V>
+    friend class clustered_map;
+
+    void set_first_ring(std::uint64_t hash) noexcept { copies_.label_.first_ring = hash; }
+
+    [[nodiscard]] bool may_have_outdated_value(std::uint64_t request) {
+        if (!copies_.is_store_withheld()) return false;
+        const auto* const found = requests_.find(request);
+        return found != nullptr && found->began <= copies_.withheld_at_;
+    }
+
     basic_coordinator<Key, Value, Mistakes> requests_;
     basic_replica<Key, Value, Mistakes> copies_;
     detail::integrity integrity_;
@@ -82005,6 +82640,7 @@ auto clustered_map<Key, Value>::add(host& node, std::string_view name, const rin
     if (!ring.has_value()) return unexpected(ring.error());
     cluster.ring_ = *ring;
     map_type unstarted(node, cluster.view(), options.map, options.secret);
+    unstarted.set_first_ring(cluster.ring_->protocol().cluster());
     unstarted.pause_serving(!cluster.ring_->protocol().is_confirmed(), node.now());
 
     const auto map = node.add(cluster.protocol_name(name), std::move(unstarted));
@@ -82182,8 +82818,10 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
 }
 
 template <crdt::delta_lattice State>
-std::string replicator<State>::reclaim_quota(const std::string& name, std::uint64_t round,
-                                             steady_time now, output& out) {
+std::optional<std::string> replicator<State>::reclaim_quota(const std::string& name,
+                                                            std::uint64_t round, steady_time now,
+                                                            output& out) {
+    if (std::ranges::count(absent_witnesses(), name) > 0) given_up_.insert(name);
     if (mesh_.find_peer(name) == nullptr) remove_peer(name);
     if (has_handed_off()) return "this node is stopping";
 
@@ -82200,8 +82838,11 @@ std::string replicator<State>::reclaim_quota(const std::string& name, std::uint6
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
+    if (ended.empty() && !running.has_value()) {
+        if (!given_up_.contains(name)) return std::nullopt;
 
-    if (ended.empty() && !running.has_value()) ended.insert({detail::id_of_node(name), 0});
+        ended.insert({detail::id_of_node(name), 0});
+    }
     detail::ledger entries;
     for (const causality::replica_id& id : ended) {
         if (id == running) continue;
@@ -82212,7 +82853,7 @@ std::string replicator<State>::reclaim_quota(const std::string& name, std::uint6
     }
     if (!entries.starts.empty()) write_ledger(entries, now, out);
     advance_handoffs(now, out);
-    if (estate_.claims.empty()) return {};
+    if (estate_.claims.empty()) return "";
     const std::vector<std::string> awaited = awaited_nodes();
     return "waits for " + (awaited.empty() ? "its peers" : awaited.front());
 }
@@ -82499,9 +83140,24 @@ template <crdt::delta_lattice State>
 std::vector<std::uint64_t> delta_mesh<State>::confirmed() const {
     std::vector<std::uint64_t> positions;
     for (const link& p : links())
-        if (!p.has_left) positions.push_back(p.position());
+        if (!p.has_left && counts_as_replica(p)) positions.push_back(p.position());
     std::sort(positions.rbegin(), positions.rend());
     return positions;
+}
+
+template <crdt::delta_lattice State>
+std::string delta_mesh<State>::describe_holders(std::uint64_t position) const {
+    std::size_t on_disk = 0;
+    std::size_t in_memory = 0;
+    std::size_t unknown = 0;
+    for (const link& p : links()) {
+        if (p.has_left || p.position() < position) continue;
+        std::size_t& known = p.start.heard.is_in_memory ? in_memory : on_disk;
+        ++(p.has_id() ? known : unknown);
+    }
+    return "peers that have the update: " + std::to_string(on_disk) + " on disk, " +
+           std::to_string(in_memory) + " in memory" +
+           (unknown == 0 ? "" : ", " + std::to_string(unknown) + " of 0.3.0");
 }
 
 template <crdt::delta_lattice State>
@@ -82530,7 +83186,8 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::receive(const std::st
         send_report(*sender, progress(), out);
         return {};
     }
-    if (m.header.has_value()) take_header(*sender, *m.header, now);
+    if (m.header.has_value() && !take_header(*sender, *m.header, now))
+        return exchange_.refuse(crdt::anti_entropy_errc::other_type);
     if (m.report.has_value()) take_report(*sender, *m.report, now);
     if (m.summary.has_value()) send_state(*sender, *m.summary, now, out);
 
@@ -82563,6 +83220,8 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
     for (const auto& change : out.events) hold(from, change.event, is_part, now);
     if (is_part && taken.has_value() && from.start.fetched > 0) extend_fetch(now);
     most_confirmed_ = std::max(most_confirmed_, from.position());
+    if (counts_as_replica(from))
+        most_confirmed_by_replica_ = std::max(most_confirmed_by_replica_, from.position());
     if (from.start.speaks == peer_version::second)
         most_confirmed_with_ledger_ = std::max(most_confirmed_with_ledger_, from.position());
 
@@ -82572,14 +83231,17 @@ expected<void, crdt::anti_entropy_errc> delta_mesh<State>::take_exchange(
 }
 
 template <crdt::delta_lattice State>
-void delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
+bool delta_mesh<State>::take_header(link& from, const link_header& header, steady_time now) {
     exchange_.hear_of(from, header.session, now);
     peer_start& start = from.start;
     start.speaks = peer_version::second;
-    if (header.number <= start.heard.number) return;
+    reader type(header.type);
+    if (!header.type.empty() && !crdt::detail::reads_signature_of<State>(type)) return false;
+    if (header.number <= start.heard.number) return true;
     if (header.is_departing && !start.heard.is_departing) start.version = version_;
     if (header.wants_reply) start.is_reply_due = true;
     start.heard = header;
+    return true;
 }
 
 template <crdt::delta_lattice State>
@@ -82674,7 +83336,8 @@ void delta_mesh<State>::add_headers(output& out) {
         link_header header = header_for(to);
         header.number = ++last_header_;
         header.wants_reply = m.message.header.value_or(header).wants_reply;
-        m.message.header = header;
+        if (!m.message.exchange.has_value()) header.type = crdt::detail::signature_of_type<State>();
+        m.message.header = std::move(header);
     }
 }
 
@@ -82946,6 +83609,8 @@ void replicator<State>::run_on(const host_traits& host) {
     mesh_.run_on(name_, me_.id + coterie::detail::mix64(host.boot), host.max_message);
     if (host.has_storage && options_.is_durable)
         log_.emplace(host.max_record, options_.snapshot_after_bytes);
+    if (!log_.has_value()) mesh_.keep_in_memory();
+    if (log_.has_value() && !options_.counts_memory) mesh_.count_only_disks();
 }
 
 template <crdt::delta_lattice State>
@@ -83105,8 +83770,13 @@ std::string replicator<State>::continue_stop(const stop_progress& stop, steady_t
 template <crdt::delta_lattice State>
 std::string replicator<State>::find_unsaved(bool keeps_value, bool is_leaving) const {
     if (keeps_value && (last_update_ == 0 || mesh_.was_confirmed(last_position_))) return {};
-    if (mesh_.was_confirmed(std::max(stop_.position, last_position_)) || state() == State())
-        return {};
+    if (state() == State()) return {};
+    const std::uint64_t position = std::max(stop_.position, last_position_);
+    if (mesh_.was_confirmed(position)) {
+
+        const bool is_saved = !is_leaving || mesh_.was_replicated(position);
+        return is_saved ? "" : "only peers in memory have acknowledged the value";
+    }
 
     const std::string lagging = mesh_.find_lagging();
     if (!lagging.empty()) return "no peer has taken over, and " + lagging + " may lack updates";
@@ -83246,13 +83916,15 @@ void replicator<State>::commit(steady_time now, output& out) {
 }
 
 template <crdt::delta_lattice State>
-void replicator<State>::stop_waiting(std::uint64_t number, output& out) {
+std::string replicator<State>::abandon_update(std::uint64_t number, output& out) {
     const std::uint64_t later_updates = last_update_ - number;
     if (later_updates < peers_wanted_.size()) {
         peers_wanted_[peers_wanted_.size() - 1 - static_cast<std::size_t>(later_updates)] = 0;
-    } else if (waiting_.remove(number)) {
+    } else if (const auto position = waiting_.remove(number)) {
         tell({.acknowledged = number}, out);
+        return mesh_.describe_holders(*position);
     }
+    return {};
 }
 
 }
@@ -84012,7 +84684,7 @@ bool basic_leader_follower<M>::asks_for_tag(const std::string& from, const messa
     }
 
     const bool may_found = m.entries.last() == 0 && m.index == 0 && m.epoch >= epoch_;
-    if (now >= untagged_from_ && !may_found) return false;
+    if (now >= untagged_from_ && !may_found && !sender_has_tags_) return false;
     message& response = send(from, shipping_kind::state_answer, out);
     response.epoch = m.epoch;
     response.tag = response.sequence = 0;
@@ -84737,6 +85409,11 @@ public:
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return mark_; }
+    expected<void, store_errc> set_label(const store_label& label) {
+        label_ = label;
+        return {};
+    }
+    [[nodiscard]] store_label label() const noexcept { return label_; }
     expected<void, store_errc> commit() { return {}; }
     expected<void, store_errc> sync() { return {}; }
     template <class Visit>
@@ -84778,6 +85455,7 @@ private:
 
     std::map<place, stored<Value>, order> all_;
     std::uint64_t mark_ = 0;
+    store_label label_;
 };
 
 }
@@ -84816,17 +85494,25 @@ public:
         return {};
     }
     [[nodiscard]] std::uint64_t mark() const noexcept { return all_.mark(); }
+    expected<void, store_errc> set_label(const store_label& label) {
+        next_label_ = label;
+        return {};
+    }
+    [[nodiscard]] store_label label() const noexcept { return all_.label(); }
     expected<void, store_errc> commit() {
 
         const std::vector<change> batch = std::exchange(batch_, {});
         const std::uint64_t new_mark = std::exchange(next_mark_, all_.mark());
+        const std::optional<store_label> new_label = std::exchange(next_label_, std::nullopt);
         record_.clear();
         writer w(record_);
+        if (new_label.has_value()) encode(w, *new_label);
         w.varint(new_mark);
         for (const change& c : batch) encode(w, c);
         if (const auto logged = log_.append(record_); !logged.has_value()) return code_of(logged);
         logged_bytes_ += record_.size();
         for (const change& c : batch) apply(c);
+        if (new_label.has_value()) (void)all_.set_label(*new_label);
         next_mark_ = new_mark;
         return all_.set_mark(new_mark);
     }
@@ -84851,6 +85537,8 @@ public:
 private:
     static constexpr std::size_t least_log = std::size_t{1} << 20;
 
+    static constexpr std::array label_prefix{std::byte{0x80}, std::byte{0}};
+
     struct change {
         std::uint64_t token;
         Key key;
@@ -84867,6 +85555,10 @@ private:
         return unexpected(is_large ? store_errc::too_large : store_errc::failed);
     }
 
+    static void encode(writer& w, const store_label& label) {
+        w.raw(label_prefix);
+        encode_to(w, label);
+    }
     static void encode(writer& w, const change& c) {
         w.fixed(c.token);
         encode_to(w, c.key);
@@ -84892,7 +85584,10 @@ private:
     }
 
     expected<void, record_log_error> read(std::span<const std::byte> bytes) {
-        reader r(bytes, limits);
+        const bool has_label = bytes.size() >= label_prefix.size() &&
+                               std::ranges::equal(bytes.first(label_prefix.size()), label_prefix);
+        reader r(bytes.subspan(has_label ? label_prefix.size() : 0), limits);
+        if (has_label) (void)all_.set_label(r.value<store_label>());
         next_mark_ = r.varint();
         (void)all_.set_mark(next_mark_);
         while (r.ok() && r.remaining() > 0) {
@@ -84922,13 +85617,15 @@ private:
         if (const auto begun = log_.begin_snapshot(log_.next() - 1); !begun.has_value())
             return begun;
         record_.clear();
-        writer(record_).varint(all_.mark());
+        writer head(record_);
+        if (all_.label() != store_label()) encode(head, all_.label());
+        head.varint(all_.mark());
         snapshot_bytes_ = record_.size();
         if (const auto added = log_.add_to_snapshot(record_); !added.has_value()) return added;
         for (const auto& [place, what] : all_.all()) {
             record_.clear();
             writer w(record_);
-            encode(w, {place.first, place.second, what});
+            encode(w, change{place.first, place.second, what});
             snapshot_bytes_ += record_.size();
             if (const auto added = log_.add_to_snapshot(record_); !added.has_value()) return added;
         }
@@ -84942,6 +85639,7 @@ private:
     memory_store<Key, Value> all_;
     std::vector<change> batch_;
     std::uint64_t next_mark_ = 0;
+    std::optional<store_label> next_label_;
     std::vector<std::byte> record_;
     std::size_t logged_bytes_ = 0;
     std::size_t snapshot_bytes_ = 0;
