@@ -71502,6 +71502,8 @@ public:
 
     [[nodiscard]] timestamp before(milliseconds age, steady_time now);
 
+    [[nodiscard]] timestamp believed_before(milliseconds age, steady_time now);
+
 private:
     static constexpr milliseconds interval{5000};
     static constexpr milliseconds longest_trip{10'000};
@@ -71686,16 +71688,22 @@ inline bool cluster_clock::observe_at(timestamp seen, milliseconds time) noexcep
 }
 
 inline auto cluster_clock::before(milliseconds age, steady_time now) -> timestamp {
+    if (has_time() && !known_.has_value()) {
+        const clock_offset own = read(now).time - since_epoch(now);
+        if (!clocks_agree(own, latest_)) {
+            latest_ = own;
+            latest_since_ = now;
+        }
+        if (!believed_.has_value() || since_epoch(now) - since_epoch(latest_since_) >= age)
+            believed_ = own;
+    }
+    return believed_before(age, now);
+}
+
+inline auto cluster_clock::believed_before(milliseconds age, steady_time now) -> timestamp {
     if (!has_time()) return {};
     const milliseconds time = read(now).time;
-    if (known_.has_value()) return timestamp_of(time - age);
-    const clock_offset own = time - since_epoch(now);
-    if (!clocks_agree(own, latest_)) {
-        latest_ = own;
-        latest_since_ = now;
-    }
-    if (!believed_.has_value() || since_epoch(now) - since_epoch(latest_since_) >= age)
-        believed_ = own;
+    if (known_.has_value() || !believed_.has_value()) return timestamp_of(time - age);
     return timestamp_of(std::min(time, since_epoch(now) + *believed_ + max_clock_skew) - age);
 }
 
@@ -80830,19 +80838,19 @@ void basic_replica<Key, Value, Mistakes>::note_repairs(steady_time now) {
     if (!is_paused()) repaired_at_ = std::max(repaired_at_, ranges_.repaired_as_of(now));
 
     if (is_indexed_ && items_.status().items == 0) repaired_at_ = now;
-    if (standing_ == standing::usable) label_.served = clock_->before({}, now);
+    if (standing_ == standing::usable) label_.served = clock_->believed_before({}, now);
     if (!repaired_at_.has_value()) return;
 
     const std::chrono::milliseconds margin(tolerance);
 
     const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - *repaired_at_);
-    label_.repaired = clock_->before(age + 2 * margin, now);
+    label_.repaired = clock_->believed_before(age + 2 * margin, now);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::advance_purgeable(steady_time now) {
     if (is_paused() || now < purgeable_held_until_ || newest_deletion_ <= label_.purgeable) return;
-    const auto repaired = std::min(repaired_in_ring(), clock_->before({}, now));
+    const auto repaired = std::min(repaired_in_ring(), clock_->believed_before({}, now));
     const auto half = static_cast<std::uint64_t>(longest_absence().count() / 2);
     const auto limit = causality::hybrid_timestamp::from_word(
         repaired.word() - std::min(repaired.word(), half << 16));

@@ -315,6 +315,15 @@ TEST_CASE("a write keeps an expired deletion that a replica still lacks", "[stor
     CHECK(s.read("c", "k", {.r = 3}).value.values() == std::vector<std::string>{"new"});
 }
 
+TEST_CASE("the label does not make the only node believe a step of its clock", "[store_label]") {
+    labelled_map s(defaults, {"a"}, 1);
+    s.erase_key();
+    s.shift_clock("a", hours(30 * 24));
+    s.run(minutes(3));
+    CHECK(s.at("a", "deleted").is_deleted());
+    CHECK(s.get("a", "kept") == "old");
+}
+
 TEST_CASE("a longer grace lets an outdated store in, with its deleted keys", "[store_label]") {
     labelled_map s;
     s.crash("c");

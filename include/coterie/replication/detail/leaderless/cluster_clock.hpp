@@ -101,7 +101,10 @@ public:
         return timestamp_of(milliseconds(issued.word() >> 16) + max_clock_skew + milliseconds(1));
     }
     /// Returns a timestamp that is at least `age` old, whatever this node's wall clock says; zero if none is known.
+    /// Without peers that tell the time, a step ahead counts from now on if it has lasted for `age`.
     [[nodiscard]] timestamp before(milliseconds age, steady_time now);
+    /// The same, but no step begins to count, however small `age` is.
+    [[nodiscard]] timestamp believed_before(milliseconds age, steady_time now);
 
 private:
     static constexpr milliseconds interval{5000};        // between two rounds of probes
@@ -291,16 +294,22 @@ inline bool cluster_clock::observe_at(timestamp seen, milliseconds time) noexcep
 }
 
 inline auto cluster_clock::before(milliseconds age, steady_time now) -> timestamp {
+    if (has_time() && !known_.has_value()) {
+        const clock_offset own = read(now).time - since_epoch(now);
+        if (!clocks_agree(own, latest_)) {
+            latest_ = own;
+            latest_since_ = now;
+        }
+        if (!believed_.has_value() || since_epoch(now) - since_epoch(latest_since_) >= age)
+            believed_ = own;
+    }
+    return believed_before(age, now);
+}
+
+inline auto cluster_clock::believed_before(milliseconds age, steady_time now) -> timestamp {
     if (!has_time()) return {};
     const milliseconds time = read(now).time;
-    if (known_.has_value()) return timestamp_of(time - age);
-    const clock_offset own = time - since_epoch(now);
-    if (!clocks_agree(own, latest_)) {
-        latest_ = own;
-        latest_since_ = now;
-    }
-    if (!believed_.has_value() || since_epoch(now) - since_epoch(latest_since_) >= age)
-        believed_ = own;
+    if (known_.has_value() || !believed_.has_value()) return timestamp_of(time - age);
     return timestamp_of(std::min(time, since_epoch(now) + *believed_ + max_clock_skew) - age);
 }
 

@@ -170,13 +170,13 @@ void basic_replica<Key, Value, Mistakes>::note_repairs(steady_time now) {
     if (!is_paused()) repaired_at_ = std::max(repaired_at_, ranges_.repaired_as_of(now));
     // An empty store can revive nothing.
     if (is_indexed_ && items_.status().items == 0) repaired_at_ = now;
-    if (standing_ == standing::usable) label_.served = clock_->before({}, now);
+    if (standing_ == standing::usable) label_.served = clock_->believed_before({}, now);
     if (!repaired_at_.has_value()) return;
     // A deletion has its timestamp before it arrives, and the clocks of the nodes differ a little.
     const std::chrono::milliseconds margin(tolerance);
     // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has ceil
     const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - *repaired_at_);
-    label_.repaired = clock_->before(age + 2 * margin, now);
+    label_.repaired = clock_->believed_before(age + 2 * margin, now);
 }
 
 /// Half a grace period is early enough for all replicas to hear of it before a deletion expires. Without a deletion
@@ -184,7 +184,7 @@ void basic_replica<Key, Value, Mistakes>::note_repairs(steady_time now) {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::advance_purgeable(steady_time now) {
     if (is_paused() || now < purgeable_held_until_ || newest_deletion_ <= label_.purgeable) return;
-    const auto repaired = std::min(repaired_in_ring(), clock_->before({}, now));
+    const auto repaired = std::min(repaired_in_ring(), clock_->believed_before({}, now));
     const auto half = static_cast<std::uint64_t>(longest_absence().count() / 2);
     const auto limit = causality::hybrid_timestamp::from_word(
         repaired.word() - std::min(repaired.word(), half << 16));
