@@ -72514,6 +72514,8 @@ enum class store_message_errc : std::uint8_t {
     outdated_store,
 
     other_cluster,
+
+    awaits_peers,
 };
 
 [[nodiscard]] constexpr const char* describe(store_message_errc code) noexcept {
@@ -72526,6 +72528,9 @@ enum class store_message_errc : std::uint8_t {
         case store_message_errc::other_cluster:
             return "the store of this node belongs to another cluster: start it with its own store "
                    "or an empty one, or set is_restored";
+        case store_message_errc::awaits_peers:
+            return "this node was down for longer than the grace period, and serves once all "
+                   "others run or are accepted as lost";
     }
     return "unknown error of a store message";
 }
@@ -81295,6 +81300,8 @@ expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     if (clock_->has_probed()) probe_clocks(now, out);
     if (!take_report(from, m, now, out) && admits(from, now, out) && !defer(from, m, now))
         handle(from, m, now, out);
+
+    if (standing_ == standing::awaiting_reports) return unexpected(error::awaits_peers);
     return store_verdict();
 }
 

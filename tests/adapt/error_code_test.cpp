@@ -136,7 +136,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::replication::ring_errc", replication::ring_errc::invalid_view);
     check_enum("coterie::replication::store_errc", replication::store_errc::failed);
     check_enum("coterie::replication::store_message_errc",
-               replication::store_message_errc::other_cluster);
+               replication::store_message_errc::awaits_peers);
     check_enum("coterie::retry::breaker_errc", retry::breaker_errc::probes_away);
     check_enum("coterie::retry::idempotency_errc", retry::idempotency_errc::store_failed);
     check_enum("coterie::retry::sequence_errc", retry::sequence_errc::exhausted);

@@ -439,6 +439,21 @@ TEST_CASE("an SQLite store that is closed or replaced frees its file, though a c
     ::waitpid(child, nullptr, 0);
 }
 
+// Releases up to 0.3.0 take the first row for the mark, and must not use a store whose label they would leave behind.
+TEST_CASE("the label of an SQLite store precedes its mark, and has a checksum", "[sqlite_store]") {
+    const test::temporary_folder folder;
+    const std::string file = file_in(folder);
+    {
+        store s = opened(file);
+        REQUIRE((s.set_mark(5) && s.set_label({.cluster_name = 7}) && s.commit() && s.sync()));
+    }
+    CHECK(opened(file).label().cluster_name == 7);
+    run(file, "UPDATE mark SET value = zeroblob(45) WHERE id = 0");
+    CHECK(store::open(file).error().code == sqlite_errc::damaged);
+    run(file, "DELETE FROM mark WHERE id = 0");
+    CHECK(opened(file).mark() == 5);
+}
+
 TEST_CASE("an SQLite store opens whole after an operator's maintenance", "[sqlite_store]") {
     const test::temporary_folder folder;
     std::string file = file_in(folder);

@@ -230,6 +230,13 @@ TEST_CASE("a whole cluster that was off for longer than the grace starts", "[sto
         for (const char* name : {"a", "b"}) s.start(name);
         s.run(minutes(5));
         CHECK(s.complaint("a").find("waits for c: start that node") != std::string::npos);
+        const auto taken = s.call("a", [](labelled_map::map& node, steady_time now, auto& out) {
+            return node.receive(
+                "b",
+                {.request = 1, .ring = 1, .what = replication::read_request<std::string>{"kept"}},
+                now, out);
+        });
+        CHECK(taken.error() == replication::store_message_errc::awaits_peers);
         s.start("c");
     }
     SECTION("one node with a new disk") {

@@ -122,7 +122,7 @@ public:
     int put(std::uint64_t number, std::span<const std::byte> key, std::span<const std::byte> value);
     int erase(std::uint64_t number, std::span<const std::byte> key);
     int set_mark(std::uint64_t mark);
-    /// Sets the label of a store. Requires: the file has a mark, or gets one in this transaction.
+    /// Sets the label of a store.
     int set_label(const replication::store_label& label) {
         return write_metadata(label_row, encode(label));
     }
@@ -167,9 +167,10 @@ private:
     static constexpr int store_application = 0x636F'7465;
     static constexpr int version = 1;
     static constexpr std::size_t sum_bytes = 4;
-    // The rows of the table `mark`. Releases up to 0.3.0 read only the first.
+    // The rows of the table `mark`. Releases up to 0.3.0 would use the store and leave its label behind, which would
+    // later pass for a long absence. They expect the mark in the first row, and so refuse a file with a label.
+    static constexpr std::int64_t label_row = 0;
     static constexpr std::int64_t mark_row = 1;
-    static constexpr std::int64_t label_row = 2;
     static constexpr std::array tables = {
         "CREATE TABLE copies (token INTEGER NOT NULL, key BLOB NOT NULL, value BLOB "
         "NOT NULL, PRIMARY KEY (token, key)) WITHOUT ROWID",
@@ -457,13 +458,14 @@ inline auto sqlite_rows::verify_at_open(const sqlite_options& options, version_c
 inline auto sqlite_rows::read_metadata() -> outcome {
     statement all = file_->prepare("SELECT value FROM mark NOT INDEXED");
     int result = all.step();
-    for (std::int64_t id = mark_row; result == SQLITE_ROW; ++id, result = all.step()) {
+    for (; result == SQLITE_ROW; result = all.step()) {
         const auto row = all.blob(0);
         const auto what = row.subspan(std::min(sum_bytes, row.size()));
-        if (what.size() < 8 || (id == mark_row && what.size() != 8) ||
+        if (what.size() < sizeof(mark_) ||
             coterie::detail::load<std::uint32_t, std::endian::little>(row.data()) != crc32c(what))
             return damaged("a metadata row that does not match its checksum");
-        if (id == mark_row) {
+        // The checksum does not cover the id of the row, so its size tells which one it is.
+        if (what.size() == sizeof(mark_)) {
             mark_ = coterie::detail::load<std::uint64_t, std::endian::little>(what.data());
             continue;
         }

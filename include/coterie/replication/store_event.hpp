@@ -108,6 +108,9 @@ enum class store_message_errc : std::uint8_t {
     /// The store of the node belongs to another cluster. To do: start the node with its own store or an empty one. Set
     /// `is_restored` to take the keys into this cluster.
     other_cluster,
+    /// The node was down for longer than `grace`, and has not heard from all nodes of its ring. To do: start them, or
+    /// call `accept_loss` for those that are gone.
+    awaits_peers,
 };
 
 [[nodiscard]] constexpr const char* describe(store_message_errc code) noexcept {
@@ -120,6 +123,9 @@ enum class store_message_errc : std::uint8_t {
         case store_message_errc::other_cluster:
             return "the store of this node belongs to another cluster: start it with its own store "
                    "or an empty one, or set is_restored";
+        case store_message_errc::awaits_peers:
+            return "this node was down for longer than the grace period, and serves once all "
+                   "others run or are accepted as lost";
     }
     return "unknown error of a store message";
 }

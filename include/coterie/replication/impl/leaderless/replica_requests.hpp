@@ -132,6 +132,8 @@ expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     if (clock_->has_probed()) probe_clocks(now, out);
     if (!take_report(from, m, now, out) && admits(from, now, out) && !defer(from, m, now))
         handle(from, m, now, out);
+    // A host logs these errors, which tell the operator what to do.
+    if (standing_ == standing::awaiting_reports) return unexpected(error::awaits_peers);
     return store_verdict();
 }
 
