@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -45,8 +46,9 @@ public:
                 *nodes_.emplace_back(adapt::asio_host::open(io_, options).value());
             map_ = node.add("map", text_map(node, ring.value())).value();
             const std::string directory = (folder_.path() / name).string();
-            map_->on_event(adapt::store_thread(*map_, node.executor(),
-                                               text_store::open(files_, directory).value()));
+            map_->on_event(
+                adapt::store_thread(*map_, node.executor(),
+                                    text_store::open(files_.emplace_back(), directory).value()));
         }
         for (const auto& node : nodes_)
             for (const auto& peer : nodes_) node->learn(peer->name(), peer->address());
@@ -65,7 +67,7 @@ public:
 
 private:
     test::temporary_folder folder_;
-    adapt::posix_files files_;
+    std::deque<adapt::posix_files> files_;  // one for each thread
     asio::io_context io_{1};
     std::vector<std::unique_ptr<adapt::asio_host>> nodes_;
     hosted<text_map>* map_ = nullptr;

@@ -93,6 +93,11 @@ TEST_CASE("a store belongs to the cluster that its host is named after", "[slow]
             reason = result.has_value() ? "" : result.error().reason;
         });
         while (!reason.has_value()) io.run_one();
+        // A store without keys belongs to no cluster.
+        std::optional<bool> is_written;
+        added.write("k", "v", [&](const auto& result) { is_written = result.has_value(); });
+        while (!is_written.has_value()) io.run_one();
+        CHECK(*is_written == reason->empty());
         return *reason;
     };
 
