@@ -4,7 +4,6 @@
 #include <netinet/in.h>
 #include <poll.h>  // IWYU pragma: keep
 #include <sys/socket.h>
-#include <sys/types.h>
 #include <zookeeper/zookeeper.h>
 
 #include <array>
@@ -258,7 +257,7 @@ void relay(int listener, const test::zookeeper_servers& servers, asker& client, 
         if (::poll(ends.data(), ends.size(), 10) <= 0) continue;
         const bool is_request = ends[0].revents != 0;
         std::string bytes(4'096, '\0');
-        const ssize_t size = ::recv(ends[is_request ? 0 : 1].fd, bytes.data(), bytes.size(), 0);
+        const auto size = ::recv(ends[is_request ? 0 : 1].fd, bytes.data(), bytes.size(), 0);
         REQUIRE(size > 0);
         bytes.resize(static_cast<std::size_t>(size));
         if (is_request) inspect(bytes);
