@@ -15,6 +15,7 @@
 #include <asio/io_context.hpp>
 
 #include <coterie/adapt/asio_host.hpp>
+#include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/adapt/store_thread.hpp>
 #include <coterie/core/hosted.hpp>

@@ -156,6 +156,7 @@ TEST_CASE("an update succeeds if its function discards an error") {
     crdt::or_map<int, crdt::bounded_counter<>> seats;
     const auto sell = [](crdt::bounded_counter<>& left) { return left.decrement(here); };
     CHECK_FALSE(seats.update(here, 1, sell).has_value());
+    // NOLINTNEXTLINE(bugprone-unused-return-value): the fault under test
     CHECK(seats.update(here, 1, [&](crdt::bounded_counter<>& left) { (void)sell(left); })
               .has_value());
 }

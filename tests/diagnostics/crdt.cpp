@@ -52,8 +52,10 @@ void point_into_a_temporary() {
 }
 
 void ignore_a_lack_of_quota(bounded_counter<int>& seats) {
+    // NOLINTBEGIN(bugprone-unused-return-value): the fault that must warn
     seats.decrement(me);  // warning: nodiscard
     seats.transfer(me, 2, 1);  // warning: nodiscard
+    // NOLINTEND(bugprone-unused-return-value)
 }
 
 void use_the_arrow_of_a_temporary() {

@@ -17,6 +17,7 @@
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/logged_store.hpp>
+#include <coterie/replication/store_operation.hpp>
 #include <coterie/sim/disk.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
