@@ -86,7 +86,7 @@ void measure_writes(const std::string& name, const bench::beside& floor,
     });
 }
 
-[[maybe_unused]] const bool registered = [] {
+[[maybe_unused]] const bool map_writes = [] {
     for (const int in_flight : {1, 64}) {
         const std::string suffix = "_" + std::to_string(in_flight) + "_in_flight";
         const std::string with_dw = "map_write_dw2" + suffix;
