@@ -31368,7 +31368,7 @@ using atomic_watched_breaker =
 #include <ostream>
 #include <iterator>
 
-// <coterie/adapt/detail/compiler_names.hpp>
+// <coterie/adapt/detail/text/compiler_names.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 constexpr std::string_view argument_in(std::string_view signature) {
@@ -31436,7 +31436,7 @@ std::string_view enumerator_name(E e) {
 
 }
 
-// <coterie/adapt/detail/crdt_content.hpp>
+// <coterie/adapt/detail/text/crdt_content.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
@@ -31487,7 +31487,7 @@ concept library_crdt = crdt_map<T> || crdt_set<T> || crdt_cell<T> || crdt_fields
 
 }
 
-// <coterie/adapt/detail/value_text.hpp>
+// <coterie/adapt/detail/text/value_text.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 struct text_writer {
@@ -31860,7 +31860,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 #if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions)) || defined(COTERIE_WITH_SIM_TEST) || !defined(COTERIE_WITHOUT_ADAPT)
 
-// <coterie/adapt/detail/call_parts.hpp>
+// <coterie/adapt/detail/retry/call_parts.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 template <class Classify, class E>
@@ -31907,7 +31907,7 @@ auto environment_of(auto& clock, auto& sleeper, auto& random, const auto& option
 
 }
 
-// <coterie/adapt/detail/result_attempts.hpp>
+// <coterie/adapt/detail/retry/result_attempts.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 struct protocol_call {
@@ -32110,7 +32110,7 @@ template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Op
 #if (!defined(COTERIE_WITHOUT_ADAPT) && defined(__cpp_exceptions))
 #include <stdexcept>
 
-// <coterie/adapt/detail/retry_parts.hpp>
+// <coterie/adapt/detail/retry/retry_parts.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 template <class Exception>

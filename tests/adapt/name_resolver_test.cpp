@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <thread>
 
-#include <coterie/adapt/detail/retry_metrics.hpp>
+#include <coterie/adapt/detail/metrics/retry_metrics.hpp>
 #include <coterie/adapt/prometheus.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>

@@ -9,7 +9,7 @@
 #include <type_traits>
 #include <vector>
 
-#include <coterie/adapt/detail/call_parts.hpp>
+#include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>

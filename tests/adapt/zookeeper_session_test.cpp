@@ -22,7 +22,7 @@
 #include <vector>
 
 #include <coterie/adapt/coordinator.hpp>
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/detail/zookeeper/addresses.hpp>
 #include <coterie/adapt/detail/zookeeper/ensemble.hpp>

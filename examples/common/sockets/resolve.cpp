@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 
 namespace examples {
 

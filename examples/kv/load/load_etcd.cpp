@@ -14,8 +14,8 @@
 #include <sodium.h>
 #include <nlohmann/json.hpp>
 
-#include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/adapt/detail/etcd/http_address.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 
 #include "common/sockets/resolve.hpp"
 #include "kv/load/load_call.hpp"

@@ -63,7 +63,7 @@
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/detail/asio/stream_links.hpp>
 #include <coterie/adapt/detail/asio/thread_check.hpp>
-#include <coterie/adapt/detail/host_access.hpp>
+#include <coterie/adapt/detail/host/host_access.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/tls_context.hpp>
 #include <coterie/core/expected.hpp>

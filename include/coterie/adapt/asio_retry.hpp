@@ -45,8 +45,8 @@
 #endif
 
 #include <coterie/adapt/detail/asio/library.hpp>
-#include <coterie/adapt/detail/call_parts.hpp>
-#include <coterie/adapt/detail/retry_parts.hpp>
+#include <coterie/adapt/detail/retry/call_parts.hpp>
+#include <coterie/adapt/detail/retry/retry_parts.hpp>
 #include <coterie/adapt/retry_on.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>

@@ -35,11 +35,11 @@
 #include <coterie/adapt/asio_store_stream.hpp>
 #include <coterie/adapt/boottime_clock.hpp>
 #include <coterie/adapt/chosen_seal.hpp>
-#include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/adapt/detail/asio/frame_socket.hpp>
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/liveness.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/tls_context.hpp>
 #include <coterie/coordination/request.hpp>

@@ -15,7 +15,7 @@
 #include <system_error>  // IWYU pragma: export
 #include <type_traits>
 
-#include <coterie/adapt/detail/error_category.hpp>
+#include <coterie/adapt/detail/text/error_category.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 

@@ -13,7 +13,7 @@
 
 #include <fmt/format.h>
 
-#include <coterie/adapt/detail/value_text.hpp>
+#include <coterie/adapt/detail/text/value_text.hpp>
 
 FMT_BEGIN_NAMESPACE
 template <typename T, typename Char>

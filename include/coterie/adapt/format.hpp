@@ -11,7 +11,7 @@
 #include <format>
 #include <string_view>
 
-#include <coterie/adapt/detail/value_text.hpp>
+#include <coterie/adapt/detail/text/value_text.hpp>
 
 /// Formats a value by its text. Format specifications are those of a string.
 template <coterie::detail::printable_value T>

@@ -15,7 +15,7 @@
 #include <grpcpp/client_context.h>
 #include <grpcpp/support/status.h>
 
-#include <coterie/adapt/detail/result_attempts.hpp>
+#include <coterie/adapt/detail/retry/result_attempts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/classify.hpp>

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <utility>
 
-#include <coterie/adapt/detail/host_access.hpp>
-#include <coterie/adapt/detail/host_logger.hpp>
+#include <coterie/adapt/detail/host/host_access.hpp>
+#include <coterie/adapt/detail/host/host_logger.hpp>
 #include <coterie/adapt/log_level.hpp>  // IWYU pragma: export
 #include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>

@@ -24,10 +24,10 @@
 #include <vector>
 
 #include <coterie/adapt/boottime_clock.hpp>
-#include <coterie/adapt/detail/address_text.hpp>
 #include <coterie/adapt/detail/etcd/http_address.hpp>
 #include <coterie/adapt/detail/etcd/http_pool.hpp>
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 #include <coterie/adapt/detail/posix/name_lookup.hpp>
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/core/assert.hpp>

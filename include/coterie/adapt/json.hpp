@@ -18,10 +18,10 @@
 #include <nlohmann/json.hpp>  // IWYU pragma: export
 #include <nlohmann/json_fwd.hpp>
 
-#include <coterie/adapt/detail/crdt_content.hpp>
-#include <coterie/adapt/detail/json_input.hpp>
-#include <coterie/adapt/detail/json_options.hpp>
-#include <coterie/adapt/detail/json_values.hpp>
+#include <coterie/adapt/detail/json/json_input.hpp>
+#include <coterie/adapt/detail/json/json_options.hpp>
+#include <coterie/adapt/detail/json/json_values.hpp>
+#include <coterie/adapt/detail/text/crdt_content.hpp>
 #include <coterie/adapt/json_error.hpp>  // IWYU pragma: export
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {

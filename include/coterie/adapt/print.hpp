@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include <coterie/adapt/detail/value_text.hpp>
+#include <coterie/adapt/detail/text/value_text.hpp>
 #include <coterie/core/detail/last_resort.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export

@@ -13,9 +13,9 @@
 #include <string>
 #include <string_view>
 
-#include <coterie/adapt/detail/host_access.hpp>
-#include <coterie/adapt/detail/metric_families.hpp>
-#include <coterie/adapt/detail/metric_names.hpp>
+#include <coterie/adapt/detail/host/host_access.hpp>
+#include <coterie/adapt/detail/metrics/metric_families.hpp>
+#include <coterie/adapt/detail/metrics/metric_names.hpp>
 #include <coterie/adapt/prometheus_metrics.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>

@@ -13,7 +13,7 @@
 
 #include <string>
 
-#include <coterie/adapt/detail/metric_families.hpp>
+#include <coterie/adapt/detail/metrics/metric_families.hpp>
 #include <coterie/core/clock.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {

@@ -14,8 +14,8 @@
 #include <string>
 #include <string_view>
 
-#include <coterie/adapt/detail/metric_families.hpp>
-#include <coterie/adapt/detail/retry_metrics.hpp>
+#include <coterie/adapt/detail/metrics/metric_families.hpp>
+#include <coterie/adapt/detail/metrics/retry_metrics.hpp>
 #include <coterie/adapt/prometheus_metrics.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/retry_counters.hpp>  // IWYU pragma: export

@@ -15,8 +15,8 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/adapt/detail/call_parts.hpp>
-#include <coterie/adapt/detail/retry_parts.hpp>
+#include <coterie/adapt/detail/retry/call_parts.hpp>
+#include <coterie/adapt/detail/retry/retry_parts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>

@@ -13,8 +13,8 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/adapt/detail/call_parts.hpp>
-#include <coterie/adapt/detail/result_attempts.hpp>
+#include <coterie/adapt/detail/retry/call_parts.hpp>
+#include <coterie/adapt/detail/retry/result_attempts.hpp>
 #include <coterie/adapt/with_retry.hpp>  // IWYU pragma: export
 #include <coterie/sim/node.hpp>
 #include <coterie/sim/task.hpp>

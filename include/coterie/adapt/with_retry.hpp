@@ -11,8 +11,8 @@
 //
 // A timeout or an empty optional is retried only if the policy says `is_idempotent`.
 
-#include <coterie/adapt/detail/call_parts.hpp>
-#include <coterie/adapt/detail/result_attempts.hpp>
+#include <coterie/adapt/detail/retry/call_parts.hpp>
+#include <coterie/adapt/detail/retry/result_attempts.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/environment.hpp>
 #include <coterie/core/detail/platform.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The resolver of detail/name_resolver.hpp for code on a strand.
+// The resolver of detail/names/name_resolver.hpp for code on a strand.
 
 #include <memory>
 #include <string>
@@ -15,7 +15,7 @@
 #endif
 
 #include <coterie/adapt/detail/asio/sockets.hpp>
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 #include <coterie/core/callback.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {

@@ -37,8 +37,8 @@
 #include <asio/strand.hpp>
 #endif
 
-#include <coterie/adapt/detail/address_text.hpp>  // IWYU pragma: export
 #include <coterie/adapt/detail/asio/library.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>  // IWYU pragma: export
 #include <coterie/adapt/detail/posix/broken_pipe.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/expected.hpp>

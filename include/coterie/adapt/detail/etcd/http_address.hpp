@@ -10,7 +10,7 @@
 #include <string_view>
 #include <system_error>
 
-#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Asks the system for the addresses of a host name. Use it through detail/name_resolver.hpp.
+// Asks the system for the addresses of a host name. Use it through detail/names/name_resolver.hpp.
 
 #include <netdb.h>
 #include <sys/socket.h>  // IWYU pragma: keep
@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 

@@ -23,7 +23,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 #include <coterie/adapt/detail/tls/certificates.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/core/callback.hpp>

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 

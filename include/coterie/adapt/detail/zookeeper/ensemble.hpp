@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 #include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include <coterie/adapt/boottime_clock.hpp>
-#include <coterie/adapt/detail/name_resolver.hpp>
+#include <coterie/adapt/detail/names/name_resolver.hpp>
 #include <coterie/adapt/detail/zookeeper/addresses.hpp>
 #include <coterie/adapt/detail/zookeeper/ensemble.hpp>
 #include <coterie/adapt/detail/zookeeper/names.hpp>

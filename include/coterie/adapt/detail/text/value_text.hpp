@@ -14,8 +14,8 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/adapt/detail/compiler_names.hpp>
-#include <coterie/adapt/detail/crdt_content.hpp>
+#include <coterie/adapt/detail/text/compiler_names.hpp>
+#include <coterie/adapt/detail/text/crdt_content.hpp>
 #include <coterie/core/printable.hpp>
 #include <coterie/core/text.hpp>
 

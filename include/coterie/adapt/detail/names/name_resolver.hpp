@@ -25,7 +25,7 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/address_text.hpp>
+#include <coterie/adapt/detail/names/address_text.hpp>
 #include <coterie/adapt/detail/posix/name_lookup.hpp>
 #include <coterie/core/callback.hpp>
 

@@ -6,7 +6,7 @@
 
 #include <concepts>
 
-#include <coterie/adapt/detail/json_input.hpp>
+#include <coterie/adapt/detail/json/json_input.hpp>
 #include <coterie/adapt/json_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/adaptive_throttle.hpp>

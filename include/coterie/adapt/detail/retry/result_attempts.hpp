@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/adapt/detail/call_parts.hpp>
+#include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/error.hpp>

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include <coterie/adapt/detail/host_access.hpp>
+#include <coterie/adapt/detail/host/host_access.hpp>
 #include <coterie/adapt/log_level.hpp>
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/raft_event.hpp>

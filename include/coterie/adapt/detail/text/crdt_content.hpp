@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include <coterie/adapt/detail/compiler_names.hpp>
+#include <coterie/adapt/detail/text/compiler_names.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 

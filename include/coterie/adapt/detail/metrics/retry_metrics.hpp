@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include <coterie/adapt/detail/metric_families.hpp>
+#include <coterie/adapt/detail/metrics/metric_families.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/retry/call_window.hpp>
 #include <coterie/retry/circuit_breaker.hpp>

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include <coterie/adapt/detail/crdt_content.hpp>
-#include <coterie/adapt/detail/json_input.hpp>
+#include <coterie/adapt/detail/json/json_input.hpp>
+#include <coterie/adapt/detail/text/crdt_content.hpp>
 #include <coterie/adapt/json_error.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
