@@ -42179,7 +42179,7 @@ public:
     virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
     virtual void left_behind(const std::string& what) = 0;
 
-    virtual void risky_option(const char* what) = 0;
+    virtual void warned(const std::string& what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
 

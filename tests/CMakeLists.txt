@@ -98,7 +98,7 @@ endif()
 # through cpp-httplib.
 if(COTERIE_TEST_NEWEST_LIBRARIES)
     coterie_add_test_program(
-        adapt_newest_tests adapt SOURCES ${on_each_asio} adapt/asio_tls_test.cpp
+        adapt_newest_tests adapt SOURCES ${on_each_asio} adapt/asio_tls_test.cpp adapt/asio_tls_chains_test.cpp
         LIBRARIES coterie_test_support coterie_warnings coterie::asio coterie::tls
     )
     coterie_add_test(adapt.newest adapt adapt_newest_tests)

@@ -9,7 +9,6 @@
 #include <chrono>
 #include <cstddef>
 #include <expected>
-#include <filesystem>
 #include <memory>
 #include <span>
 #include <string>
@@ -25,6 +24,7 @@
 #include <coterie/adapt/detail/tls/openssl_stream.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/host_log.hpp>
+#include <coterie/adapt/prometheus.hpp>
 #include <coterie/adapt/server_link.hpp>
 #include <coterie/adapt/tls.hpp>
 #include <coterie/coordination/request.hpp>
@@ -67,6 +67,9 @@ public:
     }
     std::expected<void, adapt::tls_error> reload() override { return {}; }
     std::expected<void, adapt::tls_error> reload_if_changed() override { return {}; }
+    [[nodiscard]] std::chrono::seconds time_left() const override { return {}; }
+    [[nodiscard]] std::string find_problem() override { return {}; }
+    void use_as(adapt::detail::tls_role /*role*/) override {}
     std::expected<void, adapt::tls_error> use_for_node(const std::string& /*name*/) override {
         return {};
     }
@@ -83,13 +86,6 @@ private:
 std::shared_ptr<tls_context> present(const test::certificate_request& request,
                                      test::certificate_authority& by = authority()) {
     return std::make_shared<unchecked_context>(by.issue(request));
-}
-
-void replace_file(const std::string& path, const std::string& by) {
-    const auto before = std::filesystem::last_write_time(path);
-    std::filesystem::copy_file(by, path, std::filesystem::copy_options::overwrite_existing);
-    // The times of files are coarser than a test is fast.
-    std::filesystem::last_write_time(path, before + std::chrono::seconds(1));
 }
 
 coordination::reply read_key(const std::string& server, std::shared_ptr<tls_context> tls) {
@@ -204,11 +200,13 @@ TEST_CASE("bad files for TLS are named, with the cause") {
         CHECK(loaded.error().code == code);
         CHECK(loaded.error().detail.contains(words));
     };
-    const auto& [certificate, key, authorities] = good;
+    const auto& [certificate, key, authorities, domain] = good;
     const std::string other_key = authority().issue({.name = "a"}).key;
     check({"", key, authorities}, tls_errc::bad_option, "certificate");
     check({certificate, "", authorities}, tls_errc::bad_option, "key");
     check({certificate, key, ""}, tls_errc::bad_option, "authorities");
+    for (const char* malformed : {".kv.test", "kv.test.", "*.kv.test"})
+        check({certificate, key, authorities, malformed}, tls_errc::bad_option, "domain");
     check({"/no/such.pem", key, authorities}, tls_errc::bad_certificate, "such.pem: No such file");
     check({key, key, authorities}, tls_errc::bad_certificate, "expected a PEM certificate");
     check({certificate, other_key, authorities}, tls_errc::bad_key, other_key);
@@ -227,32 +225,71 @@ TEST_CASE("certificates reload while a host runs") {
                       .peers = {{"a", a.host->address()}},
                       .tls = tls_context::load(first.issue({.name = "b"})).value()});
     REQUIRE(test::gets_through(io, b, a, channel::stream));
-    const auto install = [&](const tls_options& fresh) {
-        replace_file(files.certificate, fresh.certificate);
-        replace_file(files.key, fresh.key);
-    };
 
     SECTION("a renewal breaks no connection") {
-        install(first.issue({.name = "a"}));
+        test::renew(files, first.issue({.name = "a"}));
         CHECK(tls->reload().has_value());
         test::run_for(io, std::chrono::seconds(1));
         CHECK(test::gets_through(io, b, a, channel::datagram));
         CHECK(a.host->network().broken == 0);
     }
     SECTION("the certificate of another node is not taken") {
-        install(first.issue({.name = "c"}));
+        test::renew(files, first.issue({.name = "c"}));
         CHECK_FALSE(tls->reload().has_value());
         CHECK_FALSE(tls->reload_if_changed().has_value());
         CHECK(test::gets_through(io, b, a, channel::datagram));
     }
     SECTION("a new connection finds a new CA, and the peers of the old one are cut off") {
-        install(authority().issue({.name = "a"}));
-        replace_file(files.authorities, authority().file());
+        test::renew(files, authority().issue({.name = "a"}));
+        test::replace_file(files.authorities, authority().file());
         test::node c(
             io, {.name = "c", .peers = {{"a", a.host->address()}}, .tls = certify({.name = "c"})});
         CHECK(test::gets_through(io, c, a, channel::stream));
         CHECK(test::run_until(io, [&] { return b.host->network().broken > 0; }));
     }
+}
+
+TEST_CASE("nodes with certificates for their DNS names talk if they know the domain") {
+    asio::io_context io;
+    const auto certify_pod = [](const std::string& name) {
+        tls_options files =
+            authority().issue({.name = "pod", .alternatives = "DNS:" + name + ".kv.ns.svc"});
+        files.domain = "kv.ns.svc";
+        return tls_context::load(files).value();
+    };
+    const test::node a(io, {.name = "a", .tls = certify_pod("a")});
+    test::node b(io, {.name = "b", .peers = {{"a", a.host->address()}}, .tls = certify_pod("b")});
+    CHECK(test::gets_through(io, b, a, channel::stream));
+    CHECK(test::gets_through(io, b, a, channel::datagram));
+}
+
+TEST_CASE("an idle host and an idle store server warn of a bad renewal and of expiry") {
+    test::certificate_authority root({.name = "root", .last_day = 100}, nullptr);
+    const test::certificate_request old{.name = "a", .first_day = -88, .last_day = 2};
+    const tls_options node_files = root.issue(old);
+    const tls_options store_files = root.issue(old);
+    asio::io_context io;
+    std::string log;
+    const test::node a(io, {.name = "a", .tls = tls_context::load(node_files).value()});
+    adapt::on_log(*a.host, [&](adapt::log_level, std::string_view line) { log += line; });
+    test::served_store store({.tls = tls_context::load(store_files).value()});
+    for (const tls_options& files : {node_files, store_files})
+        test::renew(files, root.issue({.name = "a", .usage = "clientAuth"}));
+
+    REQUIRE(test::run_until(
+        io, [&] { return log.contains("renew") && store.refusals().contains("renew"); }));
+    CHECK(log.contains(node_files.certificate + " expires at"));
+    CHECK(store.refusals().contains(store_files.certificate + " expires at"));
+    for (const auto left :
+         {a.host->network().certificate_time_left, store.status().certificate_time_left})
+        CHECK(
+            std::chrono::round<std::chrono::days>(left.value_or(std::chrono::seconds())).count() ==
+            2);
+    CHECK(adapt::prometheus_text(*a.host).contains(
+        "\ncoterie_host_certificate_expiry_seconds{node=\"a\"} 17"));
+
+    const test::node plain(io, {.name = "plain"});
+    CHECK_FALSE(adapt::prometheus_text(*plain.host).contains("certificate"));
 }
 
 TEST_CASE("a store server with TLS serves the clients of its CA, and no others") {

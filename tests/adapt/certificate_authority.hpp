@@ -11,6 +11,8 @@
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include <chrono>
+#include <filesystem>
 #include <memory>
 #include <string>
 
@@ -27,29 +29,60 @@ struct certificate_request {
     std::string usage = "serverAuth,clientAuth";
     long first_day = -2;  // from now
     long last_day = 2;
+    bool has_chain = true;  // The file also has the intermediate certificates.
+};
+
+struct authority_request {
+    std::string name;
+    std::string
+        constraints{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+    long first_day = -2;
+    long last_day = 2;
 };
 
 class certificate_authority {
 public:
     explicit certificate_authority(const std::string& name)
-        : key_(new_key()), own_(draft({.name = name}, key_.get())) {
+        : certificate_authority({.name = name}, nullptr) {}
+
+    /// Makes an intermediate CA, or without a parent a root. Requires: the parent outlives it.
+    certificate_authority(const authority_request& request, const certificate_authority* parent)
+        : parent_(parent),
+          key_(new_key()),
+          own_(draft(
+              {.name = request.name, .first_day = request.first_day, .last_day = request.last_day},
+              key_.get())) {
         extend(own_.get(), "basicConstraints", "CA:TRUE");
-        sign_and_write(own_.get(), file());
+        if (!request.constraints.empty())
+            extend(own_.get(), "nameConstraints", request.constraints);
+        (parent == nullptr ? this : parent)->sign_and_write(own_.get(), file());
     }
 
     [[nodiscard]] std::string file() const { return folder_.path() / "ca.pem"; }
 
-    /// Returns new files, which trust this authority.
+    /// Returns a new file with this authority and then another one.
+    [[nodiscard]] std::string file_with(const certificate_authority& other) {
+        const std::string path = folder_.path() / (std::to_string(++serial_) + ".cas");
+        const auto out = create(path);
+        REQUIRE(PEM_write_bio_X509(out.get(), own_.get()) == 1);
+        REQUIRE(PEM_write_bio_X509(out.get(), other.own_.get()) == 1);
+        return path;
+    }
+
+    /// Returns new files, which trust the root of this authority. No certificate has a key id.
     adapt::tls_options issue(const certificate_request& request) {
         const auto key = new_key();
         const auto certificate = draft(request, key.get());
         extend(certificate.get(), "subjectAltName", request.alternatives);
         extend(certificate.get(), "extendedKeyUsage", request.usage);
         const std::string base = folder_.path() / std::to_string(serial_);
-        sign_and_write(certificate.get(), base + ".pem");
+        const auto out = sign_and_write(certificate.get(), base + ".pem");
+        const certificate_authority* root = this;
+        for (; root->parent_ != nullptr; root = root->parent_)
+            if (request.has_chain) REQUIRE(PEM_write_bio_X509(out.get(), root->own_.get()) == 1);
         REQUIRE(PEM_write_bio_PrivateKey(create(base + ".key").get(), key.get(), nullptr, nullptr,
                                          0, nullptr, nullptr) == 1);
-        return {.certificate = base + ".pem", .key = base + ".key", .authorities = file()};
+        return {.certificate = base + ".pem", .key = base + ".key", .authorities = root->file()};
     }
 
 private:
@@ -80,16 +113,34 @@ private:
         return made;
     }
 
-    void sign_and_write(X509* certificate, const std::string& path) const {
+    // NOLINTNEXTLINE(modernize-use-nodiscard): only a chain adds to the file
+    std::shared_ptr<BIO> sign_and_write(X509* certificate, const std::string& path) const {
         X509_set_issuer_name(certificate, X509_get_subject_name(own_.get()));
         REQUIRE(X509_sign(certificate, key_.get(), EVP_sha256()) > 0);
-        REQUIRE(PEM_write_bio_X509(create(path).get(), certificate) == 1);
+        auto out = create(path);
+        REQUIRE(PEM_write_bio_X509(out.get(), certificate) == 1);
+        return out;
     }
 
+    const certificate_authority* parent_;
     temporary_folder folder_;
     long serial_ = 0;
     std::shared_ptr<EVP_PKEY> key_;
     std::shared_ptr<X509> own_;
 };
+
+/// Replaces a file as a renewal does.
+inline void replace_file(const std::string& path, const std::string& by) {
+    const auto before = std::filesystem::last_write_time(path);
+    std::filesystem::copy_file(by, path, std::filesystem::copy_options::overwrite_existing);
+    // The times of files are coarser than a test is fast.
+    std::filesystem::last_write_time(path, before + std::chrono::seconds(1));
+}
+
+/// Replaces a certificate and its key.
+inline void renew(const adapt::tls_options& files, const adapt::tls_options& by) {
+    replace_file(files.certificate, by.certificate);
+    replace_file(files.key, by.key);
+}
 
 }  // namespace coterie::test

@@ -22,6 +22,7 @@
 #include <coterie/coordination/transaction.hpp>
 #include <coterie/core/callback.hpp>
 
+#include "adapt/certificate_authority.hpp"
 #include "adapt/etcd_asker.hpp"
 #include "adapt/etcd_proxy.hpp"
 #include "adapt/etcd_servers.hpp"
@@ -276,6 +277,24 @@ TEST_CASE("Wrong addresses and TLS files are final and say what is wrong") {
     check(http + "/v3", {}, "expected host:port");
     secure.add_user("app", {"a"});
     check(https, own, "without a CN");
+}
+
+TEST_CASE("An intermediate CA is a trust anchor for etcd, within its name constraints") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    const test::certificate_authority root("root");
+    test::certificate_authority east({.name = "east", .constraints = "permitted;DNS:.east.test"},
+                                     &root);
+    const auto files =
+        east.issue({.name = "localhost", .alternatives = "IP:127.0.0.1,DNS:a.east.test"});
+    const adapt::http_security security{east.file(), files.certificate, files.key};
+    const test::etcd_servers secure(1, security);
+    const auto put_at = [&](const std::string& server) {
+        return test::etcd_asker(server, {.protocol = {}, .security = security}).put("a", "1");
+    };
+    const std::string https = secure.addresses()[0];
+    CHECK(put_at(https).error == store_errc::none);
+    check_refusal(put_at("https://localhost" + https.substr(https.rfind(':'))),
+                  store_errc::misconfigured, "permitted subtree");
 }
 
 TEST_CASE("Each of 300 watches sees every change, on few connections", "[concurrent]") {

@@ -64,6 +64,7 @@
 #include <coterie/adapt/detail/asio/stream_links.hpp>
 #include <coterie/adapt/detail/asio/thread_check.hpp>
 #include <coterie/adapt/detail/host/host_access.hpp>
+#include <coterie/adapt/detail/tls/certificate_watch.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
@@ -218,7 +219,7 @@ private:
     void expect_address_gossip() override { addresses_.leave_to_gossip(); }
 
     void start();
-    void warn_of_default_cluster();
+    void warn(const std::string& warning);
     void send_to_self(channel via, std::span<const std::byte> packet);
     void receive_from_self();
     void wake_by(steady_time when);
@@ -231,6 +232,7 @@ private:
     detail::stream_links<Seal> streams_;
     detail::seed_search<Seal> seeds_{network_, datagrams_};
     detail::address_lookup<Seal> addresses_{network_, datagrams_, streams_};
+    detail::certificate_watch certificates_;
     std::shared_ptr<detail::boottime_alarm> alarm_;
     std::shared_ptr<life> life_ = std::make_shared<life>(this);
     host_timer upkeep_{.when = steady_time::max()};
@@ -310,20 +312,21 @@ void basic_asio_host<Seal>::start() {
     datagrams_.start();
     streams_.start();
     wake_by(steady_time::min());
-    if (network_.options().cluster == asio_host_options().cluster) warn_of_default_cluster();
+    // Suppose that a node of another cluster takes the address of a dead member. If neither cluster has a name, the
+    // members greet that node and merge their data with it.
+    if (network_.options().cluster == asio_host_options().cluster)
+        warn(
+            "the cluster has the default name, so its data can merge with that of another cluster; "
+            "set the option `cluster` on all its nodes");
 }
 
-// Suppose that a node of another cluster takes the address of a dead member. If neither cluster has a name, the members
-// greet that node and merge their data with it. A host has no log by default, so the warning then goes to stderr.
+// A host has no log by default, so the warning then goes to stderr.
 template <packet_seal Seal>
-void basic_asio_host<Seal>::warn_of_default_cluster() {
-    const char* const warning =
-        "the cluster has the default name, so its data can merge with that of another cluster; "
-        "set the option `cluster` on all its nodes";
+void basic_asio_host<Seal>::warn(const std::string& warning) {
     if (has_log())
-        coterie::detail::host_access::observer(*this)->risky_option(warning);
+        coterie::detail::host_access::observer(*this)->warned(warning);
     else
-        std::fprintf(stderr, "coterie: warning: %s\n", warning);
+        std::fprintf(stderr, "coterie: warning: %s\n", warning.c_str());
 }
 
 template <packet_seal Seal>
@@ -464,6 +467,11 @@ void basic_asio_host<Seal>::upkeep() {
     seeds_.upkeep(time);
     streams_.upkeep(time);
     addresses_.upkeep(time);
+    if (tls_context* const tls = network_.options().tls.get()) {
+        const std::string warning = certificates_.look(*tls, time);
+        wake_by(certificates_.next_look());
+        if (!warning.empty()) warn(warning);
+    }
 }
 
 template <packet_seal Seal>
@@ -473,6 +481,7 @@ network_status basic_asio_host<Seal>::network() const {
     s.sessions = datagrams_.size();
     s.connections = streams_.size() + datagrams_.count_tunnels();
     s.peers_without_udp = network_.count_peers_without_udp();
+    if (const auto& tls = network_.options().tls) s.certificate_time_left = tls->time_left();
     return s;
 }
 

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -148,6 +149,8 @@ struct network_status {
     std::uint64_t peers_without_udp = 0;
     /// Connections on which one end has refused the other's certificate, or only one end uses TLS.
     std::uint64_t failed_tls_handshakes = 0;
+    /// With TLS: the time until the own certificate or a CA of its chain expires. It is negative afterwards.
+    std::optional<std::chrono::seconds> certificate_time_left = std::nullopt;
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
@@ -167,6 +170,8 @@ struct network_status {
         append_field(out, "failed_address_writes", failed_address_writes);
         append_field(out, "peers_without_udp", peers_without_udp);
         append_field(out, "failed_tls_handshakes", failed_tls_handshakes);
+        if (certificate_time_left.has_value())
+            append_field(out, "certificate_seconds_left", certificate_time_left->count());
     }
 
     friend bool operator==(const network_status&, const network_status&) = default;

@@ -15,8 +15,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,6 +42,7 @@
 #include <coterie/adapt/detail/asio/liveness.hpp>
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/adapt/detail/names/address_text.hpp>
+#include <coterie/adapt/detail/tls/certificate_watch.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/tls_context.hpp>
 #include <coterie/coordination/request.hpp>
@@ -86,12 +89,16 @@ struct store_server_status {
     std::size_t requests = 0;  ///< requests without an answer, with polls
     std::uint64_t refused =
         0;  ///< connections that were refused: too many, a wrong key or certificate, or wrong messages
+    /// With TLS: the time until the own certificate or a CA of its chain expires. It is negative afterwards.
+    std::optional<std::chrono::seconds> certificate_time_left = std::nullopt;
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
         append_field(out, "clients", clients);
         append_field(out, "requests", requests);
         append_field(out, "refused", refused);
+        if (certificate_time_left.has_value())
+            append_field(out, "certificate_seconds_left", certificate_time_left->count());
     }
 };
 
@@ -128,8 +135,9 @@ public:
         check_streams();
     }
     /// Sets a handler for log lines about clients with a wrong key or certificate. It gets each cause at most once in 10
-    /// seconds.
+    /// seconds. It also gets the warnings about the own certificate, which otherwise go to stderr.
     void on_refusal(callback<void(std::string_view)> handler) {
+        has_refusal_handler_ = static_cast<bool>(handler);
         refusal_handler_.set(std::move(handler));
     }
     /// Ends all connections, and accepts no more.
@@ -138,7 +146,10 @@ public:
     /// Returns the address where it listens, with the port that the system has chosen for 0.
     [[nodiscard]] const std::string& listens_at() const noexcept { return options_.listen; }
     [[nodiscard]] store_server_status status() const noexcept {
-        return {.clients = clients_.size(), .requests = askers_.size(), .refused = refused_};
+        store_server_status s{
+            .clients = clients_.size(), .requests = askers_.size(), .refused = refused_};
+        if (options_.tls != nullptr) s.certificate_time_left = options_.tls->time_left();
+        return s;
     }
 
 private:
@@ -168,6 +179,7 @@ private:
     void accepted(detail::tcp_socket socket);
     bool has_room();
     void check_streams();
+    void check_certificates(steady_time now);
     void receive(std::uint64_t from, message&& m);
     void answer(const coordination::server_event& e);
     void send(clients::iterator to, std::uint64_t number, coordination::reply answer);
@@ -188,6 +200,8 @@ private:
     std::uint64_t next_client_ = 1;
     std::uint64_t refused_ = 0;
     callback_slot<std::string_view> refusal_handler_;
+    bool has_refusal_handler_ = false;
+    detail::certificate_watch certificates_;
     std::map<std::string_view, steady_time> quiet_until_;  // by the cause, which is a constant
     // Null once this is gone: handlers may run later.
     std::shared_ptr<store_server*> life_ = std::make_shared<store_server*>(this);
@@ -210,6 +224,8 @@ inline auto store_server::open(const executor_type& on, store_server_options opt
     const bool is_protected = seal.has_key() || options.tls != nullptr;
     if (!is_protected && !at->address().is_loopback() && !options.allow_open_network)
         return fail(asio_host_errc::open_network, options.listen);
+    if (options.tls != nullptr)
+        detail::tls_provider::of(*options.tls).use_as(detail::tls_role::server);
     std::unique_ptr<store_server> made(new store_server(on, std::move(options), std::move(seal)));
     if (const auto error = made->listen({at->address(), at->port()}))
         return fail(asio_host_errc::cannot_bind, made->options_.listen + ": " + error.message());
@@ -276,6 +292,16 @@ inline void store_server::check_streams() {
         // `close` cannot cancel a timer that has expired already, so its handler gets no error.
         if (*life != nullptr && !stopped && acceptor_.is_open()) check_streams();
     });
+    if (options_.tls != nullptr) check_certificates(now);
+}
+
+inline void store_server::check_certificates(steady_time now) {
+    const std::string warning = certificates_.look(*options_.tls, now);
+    if (warning.empty()) return;
+    if (has_refusal_handler_)
+        refusal_handler_(warning);
+    else
+        std::fprintf(stderr, "coterie: warning: %s\n", warning.c_str());
 }
 
 inline void store_server::lose(clients::iterator which, detail::stream_end why) {

@@ -28,6 +28,12 @@
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/core/callback.hpp>
 
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+#include <openssl/types.h>
+
+#include <coterie/adapt/detail/tls/authorities.hpp>
+#endif
+
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// A connection to one HTTP server, by cpp-httplib.
@@ -114,6 +120,10 @@ inline httplib_transport::httplib_transport(const std::string& server,
         detail::record_tls_alerts(*secure);
         if (!authorities_.empty()) secure->set_ca_cert_path(authorities_);
         if (secure->is_valid()) {
+            SSL_CTX* const context = detail::openssl_context_of(*secure);
+            // The library reads the file again when it connects, and reports an error then.
+            if (!authorities_.empty()) detail::trust_authorities(context, authorities_);
+            detail::apply_name_constraints(context, at_.host);
             take(std::move(secure));
             return;
         }

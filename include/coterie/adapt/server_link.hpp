@@ -40,6 +40,7 @@
 #include <coterie/adapt/detail/asio/library.hpp>
 #include <coterie/adapt/detail/asio/liveness.hpp>
 #include <coterie/adapt/detail/asio/server_connection.hpp>
+#include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/store_link.hpp>
 #include <coterie/adapt/tls_context.hpp>
 #include <coterie/core/assert.hpp>
@@ -64,6 +65,7 @@ public:
                 .on_answer = {},
                 .proven = {}} {
         COTERIE_DETAIL_REQUIRE_VALID(times);
+        if (link_.tls != nullptr) tls_provider::of(*link_.tls).use_as(tls_role::store_client);
     }
 
     /// Works until `stop`.

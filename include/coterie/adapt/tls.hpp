@@ -12,22 +12,29 @@
 
 #include <openssl/ssl.h>
 #include <openssl/types.h>
+#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <array>
+#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <tuple>
 #include <utility>
 
 #include <coterie/adapt/detail/tls/certificates.hpp>
+#include <coterie/adapt/detail/tls/names.hpp>
 #include <coterie/adapt/detail/tls/openssl_stream.hpp>
+#include <coterie/adapt/detail/tls/own_chain.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/adapt/tls_context.hpp>  // IWYU pragma: export
 #include <coterie/core/expected.hpp>
+#include <coterie/core/text.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -52,6 +59,20 @@ public:
         return read_files();
     }
 
+    [[nodiscard]] std::chrono::seconds time_left() const override {
+        const std::lock_guard lock(mutex_);
+        return chain_.time_left();
+    }
+
+    [[nodiscard]] std::string find_problem() override {
+        const auto reloaded = reload_if_changed();
+        const std::lock_guard lock(mutex_);
+        std::string problem = chain_.find_expiry(files_.certificate);
+        if (reloaded.has_value()) return problem;
+        if (!problem.empty()) problem += "; ";
+        return problem + "cannot renew the certificate: " + to_string(reloaded.error());
+    }
+
     std::unique_ptr<tls_stream> begin(tls_role role, const std::string& address) override {
         // A certificate may be replaced before its key. Then this fails, and the next connection tries again.
         std::ignore = reload_if_changed();
@@ -59,14 +80,21 @@ public:
             const std::lock_guard lock(self->mutex_);
             return self->current_;
         };
-        return std::make_unique<openssl_stream>(current, role, address);
+        return std::make_unique<openssl_stream>(current, role, address, files_.domain);
+    }
+
+    void use_as(tls_role role) override {
+        const std::lock_guard lock(mutex_);
+        purposes_.insert(role == tls_role::server ? X509_PURPOSE_SSL_SERVER
+                                                  : X509_PURPOSE_SSL_CLIENT);
     }
 
     expected<void, tls_error> use_for_node(const std::string& name) override {
         const std::lock_guard lock(mutex_);
-        auto checked = check_node(current_.get(), name);
-        if (checked.has_value()) nodes_.insert(name);
-        return checked;
+        if (auto checked = check_node(chain_, name); !checked.has_value()) return checked;
+        nodes_.insert(name);
+        purposes_.insert({X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT});
+        return {};
     }
 
 private:
@@ -84,27 +112,53 @@ private:
         const file_times times = write_times();
         auto context = read_tls_files(files_);
         if (!context.has_value()) return unexpected(context.error());
+        own_chain chain(context->get(), context->get());
         for (const std::string& name : nodes_) {
-            auto checked = check_node(context->get(), name);
+            auto checked = check_node(chain, name);
             if (!checked.has_value()) return checked;
         }
+        if (auto checked = check_renewal(context->get()); !checked.has_value()) return checked;
         current_ = *std::move(context);
+        chain_ = std::move(chain);
         read_times_ = times;
         return {};
     }
 
-    expected<void, tls_error> check_node(const SSL_CTX* context, const std::string& name) const {
-        const char* const why = find_node_mismatch(SSL_CTX_get0_certificate(context), name);
+    // The authorities are those of the peers, and need not include the own CA: a store server may have another CA than its
+    // clients. So only a fault that the files in use do not have proves that the new files are wrong.
+    [[nodiscard]] expected<void, tls_error> check_renewal(SSL_CTX* renewed) const {
+        if (current_ == nullptr) return {};
+        // A server or a client that keeps its certificate may stop trusting its own CA. Nodes would cut each other off.
+        const bool is_kept = X509_cmp(SSL_CTX_get0_certificate(renewed),
+                                      SSL_CTX_get0_certificate(current_.get())) == 0;
+        const SSL_CTX* const earlier_verifier =
+            is_kept && nodes_.empty() ? renewed : current_.get();
+        for (const int purpose : purposes_) {
+            const own_chain earlier(current_.get(), earlier_verifier, purpose);
+            const std::string_view fault =
+                own_chain(renewed, renewed, purpose).find_new_fault(earlier);
+            if (!fault.empty())
+                return unexpected(tls_error{tls_errc::bad_certificate,
+                                            files_.certificate + ": " + std::string(fault)});
+        }
+        return {};
+    }
+
+    [[nodiscard]] expected<void, tls_error> check_node(const own_chain& chain,
+                                                       const std::string& name) const {
+        const char* const why = find_node_mismatch(chain.certificates(), name, files_.domain);
         if (why == nullptr) return {};
         return unexpected(tls_error{tls_errc::bad_certificate,
                                     files_.certificate + " for the node " + name + ": " + why});
     }
 
     tls_options files_;
-    std::mutex mutex_;  // of the rest
+    mutable std::mutex mutex_;  // of the rest
     std::shared_ptr<SSL_CTX> current_;
+    own_chain chain_;  // of current_
     file_times read_times_;
     std::set<std::string> nodes_;
+    std::set<int> purposes_{own_chain::no_purpose};  // that the users of this context need
 };
 
 }  // namespace detail

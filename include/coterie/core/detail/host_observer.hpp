@@ -51,8 +51,8 @@ public:
     /// `stopped` is the protocol whose state the exception has left unknown, or null if the node goes on.
     virtual void threw(const any_hosted* stopped, const std::string& what) = 0;
     virtual void left_behind(const std::string& what) = 0;
-    /// An option of the host puts data at risk.
-    virtual void risky_option(const char* what) = 0;
+    /// An option or a certificate of the host needs an operator.
+    virtual void warned(const std::string& what) = 0;
     virtual void met(const std::string& peer) = 0;
     virtual void stream_changed(const std::string& peer, stream_state state) = 0;
     /// The timers of the protocols have run.

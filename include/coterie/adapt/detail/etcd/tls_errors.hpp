@@ -30,17 +30,22 @@ struct openssl_error {
 /// The last alert that a peer has sent to this thread, or 0.
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local int tls_alert = 0;
 
+/// Returns OpenSSL's context of a client, or null if the client is not valid.
+template <class Client>
+SSL_CTX* openssl_context_of(Client& client) {
+    if constexpr (requires { client.tls_context(); })
+        return static_cast<SSL_CTX*>(client.tls_context());
+    else
+        return client.ssl_context();
+}
+
 /// Records the alerts that a client gets. With TLS 1.3 a refusal comes after the handshake, and newer versions of the
 /// library drop its error.
 template <class Client>
 void record_tls_alerts(Client& client) {
-    void* context = nullptr;
-    if constexpr (requires { client.tls_context(); })
-        context = client.tls_context();
-    else
-        context = client.ssl_context();
+    SSL_CTX* const context = openssl_context_of(client);
     if (context == nullptr) return;
-    SSL_CTX_set_info_callback(static_cast<SSL_CTX*>(context), [](const SSL*, int where, int what) {
+    SSL_CTX_set_info_callback(context, [](const SSL*, int where, int what) {
         if (where == SSL_CB_READ_ALERT) tls_alert = what & 0xFF;
     });
 }

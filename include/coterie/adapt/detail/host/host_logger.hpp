@@ -109,7 +109,7 @@ public:
         log(level::error, nullptr, "stops before it is done: " + what);
     }
 
-    void risky_option(const char* what) override { log(level::warning, nullptr, what); }
+    void warned(const std::string& what) override { log(level::warning, nullptr, what); }
 
     void met(const std::string& peer) override { log(level::debug, nullptr, "met " + peer); }
 

@@ -31,6 +31,8 @@ inline constexpr metric_name host_metrics[] = {
     {"connections", "connections", "TCP connections."},
     {"peers_without_udp", "peers_without_udp", "Peers that respond by TCP but not by UDP."},
     {"failed_tls_handshakes", "failed_tls_handshakes_total", "Refused TLS connections."},
+    {"certificate_seconds_left", "certificate_expiry_seconds",
+     "Seconds until the own certificate or a CA of its chain expires."},
     {"bytes_sent", "sent_bytes_total", "Bytes sent."},
     {"bytes_received", "received_bytes_total", "Bytes received."},
     {"unknown_peer", "unknown_peer_total",

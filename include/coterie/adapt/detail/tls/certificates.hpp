@@ -1,68 +1,26 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Reads PEM files into a context of OpenSSL, and finds out which nodes a certificate names.
+// Reads PEM files into a context of OpenSSL.
 
 #include <openssl/asn1.h>
-#include <openssl/crypto.h>
 #include <openssl/err.h>
-#include <openssl/obj_mac.h>
 #include <openssl/prov_ssl.h>
 #include <openssl/ssl.h>
 #include <openssl/types.h>
 #include <openssl/x509.h>
-#include <openssl/x509v3.h>
+#include <openssl/x509_vfy.h>
 
-#include <cstddef>
 #include <ctime>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <system_error>
 
+#include <coterie/adapt/detail/tls/authorities.hpp>
 #include <coterie/adapt/tls_context.hpp>
 #include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
-
-inline bool equals_name(const ASN1_STRING* text, std::string_view name) {
-    unsigned char* utf8 = nullptr;
-    const int size = ASN1_STRING_to_UTF8(&utf8, text);
-    if (size < 0) return false;
-    const bool is_equal =
-        name == std::string_view(reinterpret_cast<char*>(utf8), static_cast<std::size_t>(size));
-    OPENSSL_free(utf8);
-    return is_equal;
-}
-
-// X509_check_host would ignore case and expand wildcards, and so let one node speak as another.
-inline bool has_name(X509* certificate, std::string_view name) {
-    const X509_NAME* const subject = X509_get_subject_name(certificate);
-    const int common = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (common >= 0 &&
-        equals_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, common)), name))
-        return true;
-    const std::unique_ptr<GENERAL_NAMES, void (*)(GENERAL_NAMES*)> alternatives(
-        static_cast<GENERAL_NAMES*>(
-            X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)),
-        GENERAL_NAMES_free);
-    for (int i = 0; i < sk_GENERAL_NAME_num(alternatives.get()); ++i) {
-        const GENERAL_NAME* const other = sk_GENERAL_NAME_value(alternatives.get(), i);
-        if (other->type == GEN_DNS && equals_name(other->d.dNSName, name)) return true;
-    }
-    return false;
-}
-
-/// Returns why a certificate is not that of a node, or null.
-inline const char* find_node_mismatch(X509* certificate, std::string_view name) {
-    if (certificate == nullptr || !has_name(certificate, name))
-        return "the certificate does not have the node's name as its CN or as a DNS name";
-    // So a certificate for clientAuth alone admits a lock client, and no node.
-    if (X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) != 1 ||
-        X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) != 1)
-        return "the certificate of a node must allow both serverAuth and clientAuth";
-    return nullptr;
-}
 
 /// Returns the error for a file that OpenSSL has just refused, and empties OpenSSL's queue of errors.
 inline unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& path,
@@ -79,6 +37,14 @@ inline unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& p
     return unexpected(tls_error{code, path + ": " + why});
 }
 
+/// Only the client of a store names a host here. A node says its name after the handshake.
+inline int verify_peer(X509_STORE_CTX* verification, void* /*unused*/) {
+    const char* const host =
+        X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(verification), 0);
+    if (host == nullptr) return X509_verify_cert(verification);
+    return verify_server(verification, host) ? 1 : 0;
+}
+
 /// Makes a context for both ends of connections.
 inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_options& files) {
     using enum tls_errc;
@@ -88,6 +54,7 @@ inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_op
     if (context == nullptr || SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) != 1)
         return refuse_tls_file(bad_certificate, files.certificate, "OpenSSL offers no TLS 1.3");
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+    SSL_CTX_set_cert_verify_callback(context, verify_peer, nullptr);
     // A resumed session would skip the check of the certificate.
     SSL_CTX_set_num_tickets(context, 0);
     // OpenSSL would otherwise wait for a passphrase on the terminal.
@@ -105,7 +72,7 @@ inline expected<std::shared_ptr<SSL_CTX>, tls_error> read_tls_files(const tls_op
         SSL_CTX_check_private_key(context) != 1)
         return refuse_tls_file(bad_key, files.key,
                                "expected the certificate's PEM key, without a passphrase");
-    if (SSL_CTX_load_verify_file(context, files.authorities.c_str()) != 1)
+    if (!trust_authorities(context, files.authorities))
         return refuse_tls_file(bad_authorities, files.authorities, "expected PEM certificates");
     return made;
 }

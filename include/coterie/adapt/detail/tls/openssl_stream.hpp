@@ -24,7 +24,7 @@
 #include <vector>
 
 #include <coterie/adapt/detail/names/address_text.hpp>
-#include <coterie/adapt/detail/tls/certificates.hpp>
+#include <coterie/adapt/detail/tls/names.hpp>
 #include <coterie/adapt/detail/tls/provider.hpp>
 #include <coterie/core/callback.hpp>
 
@@ -32,10 +32,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 class openssl_stream final : public tls_stream {
 public:
-    /// `current` returns the context of the latest reload.
+    /// `current` returns the context of the latest reload. `domain` is that of `tls_options`.
     openssl_stream(callback<std::shared_ptr<SSL_CTX>()> current, tls_role role,
-                   const std::string& address)
+                   const std::string& address, std::string domain = {})
         : current_(std::move(current)),
+          domain_(std::move(domain)),
           trusted_by_(current_()),
           ssl_(SSL_new(trusted_by_.get()), SSL_free) {
         if (!add_buffers() || (role != tls_role::server && !name_server(role, address))) {
@@ -87,7 +88,8 @@ public:
     }
     [[nodiscard]] const char* failure() const override { return failure_; }
     [[nodiscard]] const char* refuses_node(const std::string& name) const override {
-        return find_node_mismatch(SSL_get0_peer_certificate(ssl_.get()), name);
+        return find_node_mismatch(certificates_in(SSL_get0_verified_chain(ssl_.get())), name,
+                                  domain_);
     }
 
     [[nodiscard]] bool is_still_trusted() override {
@@ -187,13 +189,16 @@ private:
         switch (verdict) {
             case X509_V_ERR_CERT_HAS_EXPIRED: return "the peer's certificate has expired";
             case X509_V_ERR_CERT_NOT_YET_VALID: return "the peer's certificate is not yet valid";
+            case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
             case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
             case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
             case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
             case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-                return "the peer's certificate is from an unknown CA";
-            case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-                return "the trusted CAs lack the root of the peer's certificate";
+                return "the peer's certificate is from an unknown CA, or lacks an intermediate one";
+            case X509_V_ERR_PERMITTED_VIOLATION:
+            case X509_V_ERR_EXCLUDED_VIOLATION:
+                return "the name constraints of its CA do not permit a name of the peer's "
+                       "certificate";
             case X509_V_ERR_HOSTNAME_MISMATCH:
             case X509_V_ERR_IP_ADDRESS_MISMATCH:
                 return "the server's certificate does not name this host";
@@ -202,6 +207,7 @@ private:
     }
 
     callback<std::shared_ptr<SSL_CTX>()> current_;
+    std::string domain_;
     std::shared_ptr<SSL_CTX> trusted_by_;
     std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
     BIO* input_ = nullptr;   // ssl_ owns it

@@ -54,6 +54,8 @@ public:
 
     /// Begins a connection. `address` is the "host:port" that a client dials.
     virtual std::unique_ptr<tls_stream> begin(tls_role role, const std::string& address) = 0;
+    /// Says that connections will have this role. Reloads then keep the key usage that it needs.
+    virtual void use_as(tls_role role) = 0;
     /// Checks that the certificate is that of a node. Reloads then check the same.
     virtual expected<void, tls_error> use_for_node(const std::string& name) = 0;
 };
