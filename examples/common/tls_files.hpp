@@ -11,9 +11,10 @@ struct tls_files {
     std::string certificate;
     std::string key;
     std::string authorities;
+    std::string domain;  ///< of the nodes' DNS names, if their certificates have those
 
     [[nodiscard]] bool empty() const {
-        return certificate.empty() && key.empty() && authorities.empty();
+        return certificate.empty() && key.empty() && authorities.empty() && domain.empty();
     }
 };
 

@@ -19,9 +19,10 @@ using coterie::adapt::chosen_seal;
 using coterie::adapt::key_ring;
 
 link_or_error connect_raft(const store_address& at) {
-    const auto tls = examples::secret_files().load_tls(
-        "--key",
-        {.certificate = at.tls.certificate, .key = at.tls.key, .authorities = at.tls.authorities});
+    const auto tls = examples::secret_files().load_tls("--key", {.certificate = at.tls.certificate,
+                                                                 .key = at.tls.key,
+                                                                 .authorities = at.tls.authorities,
+                                                                 .domain = {}});
     if (!tls.has_value()) return std::unexpected(tls.error());
     if (*tls != nullptr) return std::make_unique<coterie::adapt::server_link>(*tls);
     if (at.key.empty()) return std::make_unique<coterie::adapt::server_link>();

@@ -29,14 +29,16 @@ class Identity(NamedTuple):
 
 
 class Authority:
-    """A CA in a new folder, whose name it takes."""
+    """A CA in a new folder, whose name it takes. With a parent it is an intermediate one."""
 
-    def __init__(self, folder: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, parent: "Authority | None" = None) -> None:
         folder.mkdir()
         self.folder = folder
         self.certificate = folder / "ca.crt"
         self.key = folder / "ca.key"
-        openssl("req", "-x509", *NEW_KEY, "-subj", f"/CN={folder.name}", "-keyout", self.key, "-out", self.certificate)
+        issuer = [] if parent is None else ["-CA", str(parent.certificate), "-CAkey", str(parent.key)]
+        openssl("req", "-x509", *NEW_KEY, "-subj", f"/CN={folder.name}", "-keyout", self.key, "-out", self.certificate,
+                *issuer)
 
     def issue(self, name: str, *alternative_names: str, days: int = 2) -> Identity:
         """Replaces the files of an earlier call with this name. With 0 days the certificate expires within a second."""

@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 
+from certificates import Authority
 from coordinate_stores import run, until
 from kv_server import bulk
 from mock_network import TrialTest
@@ -73,6 +74,7 @@ class Tls(TrialTest):
         self.run_trials(
             (self.cluster_survives_outage_move_and_renewal,),
             (self.openssl_verifies_a_node,),
+            (self.pods_of_an_intermediate_ca_outlast_a_bad_renewal,),
             (self.lock_client_needs_a_certificate_and_no_key,),
             (self.bad_files_are_named,),
             *((self.node_is_refused, flaw) for flaw in CAUSES),
@@ -134,6 +136,24 @@ class Tls(TrialTest):
         cluster.running["a"].says("cannot renew the certificate")
         hang_up(cluster.running["a"], "the old secret stays in use")
         self.assertIn(certificate, handshake(address, cluster.identities["b"]))
+
+    def pods_of_an_intermediate_ca_outlast_a_bad_renewal(self, network):
+        company = network.authority("company")
+        ours, sibling = (Authority(network.folder / name, company) for name in ("ours", "sibling"))
+        cluster = NamedCluster(network, "tls")
+        cluster.identities = {name: ours.issue(f"pod-{name}", f"DNS:{name}.kv.ns.svc") for name in cluster.names}
+        flags = "--peer-cert-domain", "kv.ns.svc"
+        cluster.start(*flags).serves()
+        self.assertEqual(round(int(cluster.info("a")["certificate_seconds_left"]) / 86400), 2)
+
+        for name in "ab":
+            wrong = sibling.issue(f"pod-{name}", f"DNS:{name}.kv.ns.svc")
+            wrong.certificate.replace(cluster.identities[name].certificate)
+            wrong.key.replace(cluster.identities[name].key)
+        for name in "ab":
+            cluster.running[name].says("its issuer is neither in its file nor among the authorities")
+        cluster.kill("c")
+        cluster.start(*flags, names="c").serves()
 
     def node_is_refused(self, network, flaw):
         def knows_c():

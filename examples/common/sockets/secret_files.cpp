@@ -71,8 +71,10 @@ std::expected<shared_tls, std::string> secret_files::load_tls(const std::string&
                                                               const tls_files& files) {
     if (files.empty()) return nullptr;
 #ifdef EXAMPLES_HAVE_TLS
-    const auto context = coterie::adapt::tls_context::load(
-        {.certificate = files.certificate, .key = files.key, .authorities = files.authorities});
+    const auto context = coterie::adapt::tls_context::load({.certificate = files.certificate,
+                                                            .key = files.key,
+                                                            .authorities = files.authorities,
+                                                            .domain = files.domain});
     if (!context.has_value()) return std::unexpected(coterie::to_string(context.error()));
     // OpenSSL does not check who may read the private key.
     if (const auto key = read_secret(key_option, files.key); !key.has_value())
@@ -83,7 +85,6 @@ std::expected<shared_tls, std::string> secret_files::load_tls(const std::string&
         return {};
     };
     sources_.push_back({files.certificate, read_again});
-    certificates_.emplace_back().context = *context;
     return *context;
 #else
     return std::unexpected(
@@ -100,19 +101,6 @@ std::vector<std::string> secret_files::reload() {
         lines.push_back(done.has_value() ? "reloaded " + s.file
                                          : "a reload has failed, so the old secret stays in use: " +
                                                done.error());
-    }
-    return lines;
-}
-
-// A single error may only mean that a certificate was replaced before its key.
-std::vector<std::string> secret_files::check_certificates() {
-    std::vector<std::string> lines;
-    for (certificate& c : certificates_) {
-        const auto done = c.context->reload_if_changed();
-        const std::string error = done.has_value() ? "" : coterie::to_string(done.error());
-        const bool is_lasting = std::exchange(c.error, error) == error && !error.empty();
-        if (is_lasting && !c.is_logged) lines.push_back("cannot renew the certificate: " + error);
-        c.is_logged = is_lasting;
     }
     return lines;
 }

@@ -36,8 +36,6 @@ public:
 
     /// Reads all files again. A secret whose file is bad keeps its value. Returns lines for the log.
     [[nodiscard]] std::vector<std::string> reload();
-    /// Reloads changed certificates. Returns lines for the log: one for each error that has now occurred twice in a row.
-    [[nodiscard]] std::vector<std::string> check_certificates();
 
 private:
     struct source {
@@ -45,18 +43,11 @@ private:
         std::function<std::expected<void, std::string>()> reload;
     };
 
-    struct certificate {
-        shared_tls context;
-        std::string error;
-        bool is_logged = false;
-    };
-
     template <class Secret>
     loaded<Secret> load(const std::string& file,
                         std::expected<Secret, std::string> (*read)(const std::string&));
 
     std::vector<source> sources_;
-    std::vector<certificate> certificates_;
 };
 
 }  // namespace examples

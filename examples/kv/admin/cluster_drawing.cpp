@@ -123,6 +123,21 @@ std::string describe_links(const std::vector<node_view>& nodes) {
     return text;
 }
 
+/// Which certificates have expired. The open connections hide that until a node restarts.
+std::string describe_certificates(const std::vector<node_view>& nodes) {
+    std::string text;
+    for (const node_view& node : nodes) {
+        const auto has_expired = [&node](const char* field) {
+            return parse_integer(node.text(field)).value_or(1) <= 0;
+        };
+        if (has_expired("certificate_seconds_left") ||
+            has_expired("coordination_certificate_seconds_left"))
+            text += fmt::format(
+                "a certificate of {} has expired, so new connections fail; renew it\n", node.name);
+    }
+    return text;
+}
+
 // --- raft ---
 
 /// Why nobody leads, where more voters than a majority are needed: the log of an empty disk has no entry, and its node has no vote yet.
@@ -324,7 +339,8 @@ std::string draw(const std::vector<node_view>& nodes) {
     if (known == nodes.end()) return "no node responds\n" + describe_silence(nodes);
     const std::string engine = known->text("engine");
     std::string text = engine == "raft" ? draw_raft(nodes) : draw_dynamo(nodes);
-    text += describe_clocks(nodes) + describe_disks(nodes) + describe_links(nodes);
+    text += describe_clocks(nodes) + describe_disks(nodes) + describe_links(nodes) +
+            describe_certificates(nodes);
     for (const node_view& node : nodes)
         if (node.silence.empty() && node.text("engine") != engine)
             text += fmt::format("{} runs with the engine {}; expected {} on all nodes\n", node.name,

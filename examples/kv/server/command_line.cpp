@@ -255,8 +255,11 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->default_str("none");
     app.add_flag("--tcp-only", into.tcp_only, "use no UDP between nodes; give it to all of them")
         ->group(network);
-    add_tls_arguments(app, "TLS between nodes, which implies --tcp-only", "--peer-",
-                      "this node, as CN or DNS SAN", into.peer_tls);
+    constexpr const char* peer_tls = "TLS between nodes, which implies --tcp-only";
+    add_tls_arguments(app, peer_tls, "--peer-", "this node, as CN or DNS SAN", into.peer_tls);
+    add(peer_tls, "--peer-cert-domain", into.peer_tls.files.domain, "DOMAIN",
+        "a certificate for NAME.DOMAIN also names the node NAME")
+        ->default_str("none");
     add_tls_arguments(app, "TLS on --coordination, in place of --key", "--",
                       "the host that lock clients dial", into.coordination_tls);
 

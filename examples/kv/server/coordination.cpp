@@ -8,6 +8,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -115,6 +116,10 @@ public:
         all.emplace_back("coordination_leases", std::to_string(s.leases));
         all.emplace_back("coordination_clients",
                          std::to_string(front_ == nullptr ? 0 : front_->status().clients));
+        if (const auto left =
+                front_ == nullptr ? std::nullopt : front_->status().certificate_time_left)
+            all.emplace_back("coordination_certificate_seconds_left",
+                             std::to_string(left->count()));
         return all;
     }
 

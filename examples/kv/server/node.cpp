@@ -278,22 +278,17 @@ started_engine start_guarded_engine(examples::socket_node& process, const node_o
 status_fields describe_network(const examples::socket_node& process, const node_options& options) {
     const coterie::adapt::network_status network = process.network();
     const char* const without_tls = options.tcp_only ? "tcp" : "udp+tcp";
-    return {{"transport", options.peer_tls.empty() ? without_tls : "tls"},
-            {"peers_without_udp", std::to_string(network.peers_without_udp)},
-            {"failed_tls_handshakes", std::to_string(network.failed_tls_handshakes)}};
+    status_fields fields{{"transport", options.peer_tls.empty() ? without_tls : "tls"},
+                         {"peers_without_udp", std::to_string(network.peers_without_udp)},
+                         {"failed_tls_handshakes", std::to_string(network.failed_tls_handshakes)}};
+    if (const auto left = network.certificate_time_left)
+        fields.emplace_back("certificate_seconds_left", std::to_string(left->count()));
+    return fields;
 }
 
 void update_regularly(coterie::host& node, address_book& book, const member_view& members) {
     book.update(members.all());
     node.after(1s, [&] { update_regularly(node, book, members); });
-}
-
-/// A mounted secret is replaced without a signal, and a bad one would show only when the old certificate expires.
-void check_certificates_regularly(coterie::host& node, examples::secret_files& files) {
-    node.after(5s, [&] {
-        for (const std::string& line : files.check_certificates()) tell(line);
-        check_certificates_regularly(node, files);
-    });
 }
 
 int fail_to_start(const std::string& why) {
@@ -360,7 +355,6 @@ int run_node(node_options options) {
                    });
     update_regularly(node, book, *members);
     (*clients)->start(*members);
-    check_certificates_regularly(node, secrets->files);
     examples::on_hangup(node, [&] {
         for (const std::string& line : secrets->files.reload()) tell(line);
         (*clients)->set_password(*secrets->password);
