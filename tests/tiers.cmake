@@ -17,6 +17,7 @@ set(slow_files
     adapt/prometheus.*
     adapt/sqlite_bit_flips
     adapt/sqlite_failed_sync
+    adapt/sqlite_other_programs
     adapt/sqlite_state
     adapt/sqlite_state_faults
     adapt/sqlite_state_rows

@@ -3,14 +3,11 @@
 // The rows of one sqlite_state: what reads see while batches are in flight, who writes the file, and other programs.
 
 #include <sqlite3.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -205,26 +202,4 @@ TEST_CASE("another program may read the state of a stopped node, and copy its lo
     CHECK(rows.failure().empty());
     CHECK(!found.empty());
     CHECK((found == first_rows(sqlite_state::open(untouched).value(), "", 1'000)));
-}
-
-TEST_CASE("a state keeps its lock while its process reads the file") {
-    const coterie::test::temporary_folder folder;
-    const std::filesystem::path file = folder.path() / "state-1.sqlite";
-    // The other process is forked first, so that it inherits nothing that SQLite knows of the file.
-    int go[2] = {};
-    REQUIRE(::pipe(go) == 0);
-    const auto other = ::fork();
-    REQUIRE(other >= 0);
-    if (other == 0) {
-        ::close(go[1]);
-        char unused = 0;
-        ::_exit(::read(go[0], &unused, 1) == 0 && read_plainly(file) == SQLITE_BUSY ? 0 : 1);
-    }
-    const auto state = sqlite_state::open(folder.path());
-    CHECK(state.has_value());
-    CHECK(std::ifstream(file).get() == 'S');
-    for (const int end : go) ::close(end);
-    int status = -1;
-    REQUIRE(::waitpid(other, &status, 0) == other);
-    CHECK(status == 0);
 }

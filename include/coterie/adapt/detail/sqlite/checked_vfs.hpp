@@ -2,7 +2,8 @@
 #pragma once
 
 // A file layer (VFS) for one SQLite connection. It reads and writes the database and its write-ahead log through
-// `page_checksums`, and passes all else on to another layer.
+// `page_checksums`. It grants each lock on the database without asking, because the connection that writes has locked
+// the file for itself and its readers. All else is passed on to another layer.
 //
 // Source: "The SQLite OS Interface or VFS", sqlite.org.
 
@@ -29,12 +30,22 @@ public:
     [[nodiscard]] const char* name_below() const noexcept { return below_->zName; }
     [[nodiscard]] page_checksums& checksums() noexcept { return checksums_; }
 
+    /// Takes the exclusive lock of the layer below on a database of this layer. Returns: SQLite's code.
+    static int lock_until_close(sqlite3_file* file) noexcept {
+        sqlite3_file* const below = file_below(file);
+        const int result = below->pMethods->xLock(below, SQLITE_LOCK_SHARED);
+        if (result != SQLITE_OK) return result;
+        of(file).has_lock = true;
+        return below->pMethods->xLock(below, SQLITE_LOCK_EXCLUSIVE);
+    }
+
 private:
     /// The file of the layer below follows it in SQLite's memory.
     struct alignas(8) open_file {
         sqlite3_file base;
         page_checksums* checksums;
         bool is_log;
+        bool has_lock = false;
     };
 
     static checked_vfs& of(sqlite3_vfs* vfs) noexcept {
@@ -69,6 +80,11 @@ private:
             *file_below(file), of(file).is_log,
             {static_cast<const std::byte*>(data), static_cast<std::size_t>(size)}, offset);
     }
+    static int close(sqlite3_file* file) noexcept {
+        sqlite3_file* const below = file_below(file);
+        if (of(file).has_lock) below->pMethods->xUnlock(below, SQLITE_LOCK_NONE);
+        return below->pMethods->xClose(below);
+    }
     static constexpr sqlite3_io_methods methods_of(int version) noexcept;
 
     sqlite3_vfs* below_;
@@ -100,15 +116,19 @@ constexpr sqlite3_io_methods checked_vfs::methods_of(int version) noexcept {
     using io = sqlite3_io_methods;
     io methods{};
     methods.iVersion = version;
-    methods.xClose = pass_on<&io::xClose>;
+    methods.xClose = close;
     methods.xRead = read;
     methods.xWrite = write;
     methods.xTruncate = pass_on<&io::xTruncate>;
     methods.xSync = pass_on<&io::xSync>;
     methods.xFileSize = pass_on<&io::xFileSize>;
-    methods.xLock = pass_on<&io::xLock>;
-    methods.xUnlock = pass_on<&io::xUnlock>;
-    methods.xCheckReservedLock = pass_on<&io::xCheckReservedLock>;
+    methods.xLock = [](sqlite3_file*, int) { return SQLITE_OK; };
+    methods.xUnlock = methods.xLock;
+    // The layer below would report our own lock, and SQLite would then not roll back the journal of a crashed writer.
+    methods.xCheckReservedLock = [](sqlite3_file*, int* has_other_writer) {
+        *has_other_writer = 0;
+        return SQLITE_OK;
+    };
     methods.xFileControl = pass_on<&io::xFileControl>;
     methods.xSectorSize = pass_on<&io::xSectorSize>;
     methods.xDeviceCharacteristics = pass_on<&io::xDeviceCharacteristics>;

@@ -3,17 +3,18 @@
 
 // An SQLite connection that keeps all others out of its file.
 //
-// SQLite's own locks belong to the process, which loses them when it closes any descriptor of the file. A backup that
-// copies the file does that. Another program would then open the file, and delete the write-ahead log when it ends.
+// The connection holds SQLite's exclusive lock until it closes. SQLite keeps a record of that lock for each file of the
+// process, which stops the process's other connections. Our readers pass it, because `checked_vfs` asks for no lock.
 //
-// So on Linux the connection takes an open file description lock on the bytes that SQLite locks. That lock belongs to
-// one descriptor, and conflicts with SQLite's locks in every process. It would conflict with those of this connection
-// too, which therefore uses SQLite's file layer without locks.
+// Other processes are stopped by the kernel. But SQLite's lock there belongs to the process, which loses it when it closes
+// any descriptor of the file. A backup that copies the file does that. Another program would then open the file, and
+// delete the write-ahead log when it ends. So on Linux the connection replaces that lock by an open file description
+// lock on the same bytes, which belongs to one descriptor.
 //
-// Readers in this process need the layer "unix-excl", which keeps the index of the log in memory. It locks the shared
-// bytes once. The descriptor then locks only the two bytes before them, which every other connection must pass.
+// Readers need the file layer "unix-excl", which shares the index of the log in memory and not in a third file.
 //
-// Source: "How To Corrupt An SQLite Database File", 2.2, and "Database File Format", 1.4, sqlite.org; fcntl(2).
+// Source: "How To Corrupt An SQLite Database File", 2.2, and "Database File Format", 1.4, sqlite.org; SQLite's os_unix.c;
+// fcntl(2).
 
 #include <sqlite3.h>
 
@@ -36,7 +37,7 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-/// A connection to a file, with its lock. Another file layer than "unix" keeps its own locks.
+/// A connection to a file, with its lock. Other file layers than "unix" and "unix-excl" keep their own kind of lock.
 class sqlite_connection {
 public:
     sqlite_connection() = default;
@@ -49,7 +50,7 @@ public:
         if (is_child) keep_log(true);
         ::sqlite3_close(db_);
         // Closing the descriptor is not enough while a child has a copy of it.
-        if (!is_child && lock_.is_open()) set_lock(F_UNLCK, lock_bytes);
+        if (!is_child && lock_.is_open()) set_lock(F_OFD_SETLK, F_UNLCK);
 #else
         ::sqlite3_close(db_);
 #endif
@@ -57,16 +58,18 @@ public:
 
     /// Opens or creates a file, and returns SQLite's result code. Requires: it is called once.
     int open(const std::string& name, const char* vfs, bool has_readers) {
-        int result = connect(name, vfs);
+        const sqlite3_vfs* const layer = ::sqlite3_vfs_find(vfs);
+        if (layer == nullptr) return connect(name, vfs);  // SQLite words the error.
+        const std::string_view layer_name = layer->zName;
+        const bool is_unix = layer_name == "unix" || layer_name == "unix-excl";
+        int result = join(name, is_unix && has_readers ? "unix-excl" : vfs);
         if (result != SQLITE_OK) return result;
         if (::sqlite3_db_readonly(db_, "main") != 0) return SQLITE_READONLY;
-        if (std::string_view(::sqlite3_vfs_find(vfs)->zName) != "unix") return join(name, vfs);
+        result = checked_vfs::lock_until_close(file());
 #ifdef __linux__
-        result = lock(name, has_readers);
-        if (result != SQLITE_OK) return result;
-        if (lock_.is_open()) vfs = "unix-none";
+        if (result == SQLITE_OK && is_unix) result = move_lock_to_descriptor(name);
 #endif
-        return join(name, has_readers ? "unix-excl" : vfs);
+        return result;
     }
     /// Opens a file that another connection of this process has locked, with the `vfs()` of that one.
     int join(const std::string& name, const char* vfs) {
@@ -98,7 +101,6 @@ private:
         return found == nullptr || found->pMethods == nullptr ? nullptr : found;
     }
     int connect(const std::string& name, const char* vfs) {
-        ::sqlite3_close(db_);
         return ::sqlite3_open_v2(name.c_str(), &db_,
                                  SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
                                  vfs);
@@ -108,32 +110,26 @@ private:
     sqlite3* db_ = nullptr;
 
 #ifdef __linux__
-    int lock(const std::string& name, bool has_readers) {
-        // SQLite is asked first, because closing `lock_` would end the locks of another connection of this process.
-        sqlite3_file* const probe = file();
-        int result = probe->pMethods->xLock(probe, SQLITE_LOCK_SHARED);
-        if (result == SQLITE_OK) result = probe->pMethods->xLock(probe, SQLITE_LOCK_EXCLUSIVE);
-        probe->pMethods->xUnlock(probe, SQLITE_LOCK_NONE);
-        if (result != SQLITE_OK) return result;
+    // Requires: SQLite's lock is held. Else closing `lock_` could end the locks of another connection of this process.
+    int move_lock_to_descriptor(const std::string& name) {
         lock_ = descriptor(name, O_RDWR);
         if (!lock_.is_open()) return SQLITE_CANTOPEN;
-        if (set_lock(F_WRLCK, has_readers ? 2 : lock_bytes)) return SQLITE_OK;
-        if (errno != EINVAL)
-            return errno == EAGAIN || errno == EACCES ? SQLITE_BUSY : SQLITE_IOERR_LOCK;
-        lock_ = descriptor(-1);  // A kernel without such locks leaves SQLite's own.
-        return SQLITE_OK;
+        // The two kinds of lock conflict. A process that comes between them wins, and nothing has been written yet.
+        set_lock(F_SETLK, F_UNLCK);
+        if (set_lock(F_OFD_SETLK, F_WRLCK)) return SQLITE_OK;
+        // A kernel without such locks gets that of the process back.
+        if (errno == EINVAL && set_lock(F_SETLK, F_WRLCK)) return SQLITE_OK;
+        return errno == EAGAIN || errno == EACCES ? SQLITE_BUSY : SQLITE_IOERR_LOCK;
     }
 
-    bool set_lock(short type, int bytes) noexcept {
+    bool set_lock(int command, short type) noexcept {
         struct flock range = {};
         range.l_type = type;
         range.l_whence = SEEK_SET;
         range.l_start = 0x4000'0000;  // the lock-byte page of the file format
-        range.l_len = bytes;
-        return ::fcntl(lock_.get(), F_OFD_SETLK, &range) == 0;
+        range.l_len = 512;
+        return ::fcntl(lock_.get(), command, &range) == 0;
     }
-
-    static constexpr int lock_bytes = 512;
 
     descriptor lock_{-1};
     decltype(::getpid()) process_ = ::getpid();
