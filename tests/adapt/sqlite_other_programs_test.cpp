@@ -142,6 +142,25 @@ void crash_into(const fs::path& folder) {
     fs::copy(live.path(), folder);
 }
 
+void damage_first_frame(const fs::path& file) {
+    std::fstream log(file.string() + "-wal", std::ios::in | std::ios::out | std::ios::binary);
+    const int byte = log.seekg(1'000).get();
+    REQUIRE(log.seekp(1'000).put(static_cast<char>(byte ^ 1)).good());
+}
+
+/// Sets the number of cells to 0 in each leaf page but the first, which has the schema ("Database File Format", 1.6).
+void hide_rows(const fs::path& file) {
+    constexpr std::streamoff page_bytes = 4'096;
+    constexpr int index_leaf = 10;
+    constexpr int table_leaf = 13;
+    const auto size = static_cast<std::streamoff>(fs::file_size(file));
+    std::fstream pages(file, std::ios::in | std::ios::out | std::ios::binary);
+    for (std::streamoff at = page_bytes; at < size; at += page_bytes) {
+        const int type = pages.seekg(at).get();
+        if (type == index_leaf || type == table_leaf) pages.seekp(at + 3).put(0).put(0);
+    }
+}
+
 }  // namespace
 
 TEST_CASE("an open SQLite file locks out each connection, also after its process has copied it") {
@@ -223,4 +242,86 @@ TEST_CASE("the journal of another program that has crashed is rolled back") {
     REQUIRE(other.spill() == SQLITE_OK);
     fs::copy(folder.path(), crashed.path());
     CHECK(rows_kept_in<test::store_subject>(crashed.path()) == 3);
+}
+
+TEST_CASE("the refusal of a damaged SQLite file with a log says to inspect a copy") {
+    const bool is_emptied = GENERATE(false, true);
+    CAPTURE(is_emptied);
+    for_each_adapter([&]<class Subject>(std::type_identity<Subject>, const char* name) {
+        const test::temporary_folder folder;
+        const test::temporary_folder copy;
+        const fs::path file = folder.path() / name;
+        crash_into<Subject>(folder.path());
+        if (is_emptied) {
+            fs::resize_file(file, 0);
+        } else {
+            damage_first_frame(file);
+        }
+        const adapt::sqlite_error refusal = refusal_of<Subject>(file);
+        CHECK(refusal.code == adapt::sqlite_errc::damaged);
+        CHECK(test::has_substring(refusal.detail, "inspect only a copy"));
+
+        fs::copy(folder.path(), copy.path());
+        CHECK(plain_connection(copy.path() / name).run("PRAGMA integrity_check") == SQLITE_OK);
+        CHECK(refusal_of<Subject>(file) == refusal);
+    });
+}
+
+TEST_CASE("another program that reads an SQLite file with a damaged log drops its commits") {
+    for_each_adapter([]<class Subject>(std::type_identity<Subject>, const char* name) {
+        const test::temporary_folder folder;
+        const fs::path file = folder.path() / name;
+        crash_into<Subject>(folder.path());
+        damage_first_frame(file);
+        REQUIRE(refusal_of<Subject>(file).code == adapt::sqlite_errc::damaged);
+        REQUIRE(plain_connection(file).run("PRAGMA integrity_check") == SQLITE_OK);
+        CHECK(rows_kept_in<Subject>(folder.path()) == 0);
+    });
+}
+
+TEST_CASE("a dump of a damaged SQLite file opens without the rows that the damage has hidden") {
+    for_each_adapter([]<class Subject>(std::type_identity<Subject>, const char* name) {
+        const test::temporary_folder folder;
+        const fs::path file = folder.path() / name;
+        crash_into<Subject>(folder.path());
+        REQUIRE(plain_connection(file).run("PRAGMA wal_checkpoint") == SQLITE_OK);
+        hide_rows(file);
+        {
+            auto subject = Subject::open(folder.path(), nullptr);
+            REQUIRE((!subject.has_value() || !subject->get("a").has_value()));
+        }
+        // A restored dump has new pages, and neither of the two numbers.
+        const char* const restore = "VACUUM; PRAGMA application_id = 0; PRAGMA user_version = 0";
+        REQUIRE(plain_connection(file).run(restore) == SQLITE_OK);
+        CHECK(rows_kept_in<Subject>(folder.path()) == 0);
+    });
+}
+
+TEST_CASE("a file that SQLite has copied or rebuilt opens whole, or a state names the cause") {
+    const std::string way = GENERATE(".backup", "VACUUM INTO", "VACUUM");
+    CAPTURE(way);
+    for_each_adapter([&]<class Subject>(std::type_identity<Subject>, const char* name) {
+        const test::temporary_folder folder;
+        const test::temporary_folder copy;
+        const fs::path file = copy.path() / name;
+        crash_into<Subject>(folder.path());
+        if (way == ".backup") {
+            REQUIRE(plain_connection(folder.path() / name).back_up(file) == SQLITE_OK);
+        } else if (way == "VACUUM INTO") {
+            const std::string sql = "VACUUM INTO '" + file.string() + "'";
+            REQUIRE(plain_connection(folder.path() / name).run(sql) == SQLITE_OK);
+        } else {
+            fs::copy(folder.path(), copy.path());
+            REQUIRE(plain_connection(file).run("VACUUM") == SQLITE_OK);
+        }
+        CHECK(rows_kept_in<Subject>(folder.path()) == 3);
+        if constexpr (std::is_same_v<Subject, test::state_subject>) {
+            const adapt::sqlite_error refusal = refusal_of<Subject>(file);
+            CHECK(refusal.code == adapt::sqlite_errc::damaged);
+            CHECK(test::has_substring(refusal.detail, "VACUUM and .backup"));
+            CHECK(test::has_substring(refusal.detail, "copy its directory"));
+        } else {
+            CHECK(rows_kept_in<Subject>(copy.path()) == 3);
+        }
+    });
 }

@@ -23,6 +23,7 @@
 
 #include "consensus/stored_ledger.hpp"
 #include "support/catch.hpp"
+#include "support/has_substring.hpp"
 #include "support/temporary_folder.hpp"
 
 namespace {
@@ -134,8 +135,9 @@ TEST_CASE("a row that has rotted stops its node, and reaches no follower") {
         [&] { return c.events[consensus::replicated_event_kind::storage_failed] == 1; },
         seconds(3'600)));
     c.with(c.first, [](auto& ledger) {
-        CHECK(ledger.call([](auto& r, auto, auto&) { return r.storage_problem(); })
-                  .ends_with("state-1.sqlite: damaged (a page does not match its checksum)"));
+        CHECK(test::has_substring(
+            ledger.call([](auto& r, auto, auto&) { return r.storage_problem(); }),
+            "state-1.sqlite: damaged (a page does not match its checksum: "));
     });
     CHECK(c.status(c.late).snapshots_installed == 0);
 }

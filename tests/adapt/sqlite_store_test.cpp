@@ -501,22 +501,13 @@ TEST_CASE("recipe: a backup of a crashed SQLite store is restored", "[sqlite_sto
         copy_with_log(file_in(folder), file);
     }
     const store_content saved = changes.content;
-    // The command `.backup` of the shell makes these calls.
-    sqlite3* from = nullptr;
-    sqlite3* to = nullptr;
-    REQUIRE(::sqlite3_open(file.c_str(), &from) == SQLITE_OK);
-    REQUIRE(::sqlite3_open(backup.c_str(), &to) == SQLITE_OK);
-    sqlite3_backup* const copying = ::sqlite3_backup_init(to, "main", from, "main");
-    CHECK(::sqlite3_backup_step(copying, -1) == SQLITE_DONE);
-    ::sqlite3_backup_finish(copying);
-    ::sqlite3_close(to);
-    ::sqlite3_close(from);
+    copy_with_log(file, backup);
     {
         store s = opened(file);
         write_and_sync(s, changes);
     }
     for (const char* const suffix : {"", "-wal"}) fs::remove(file + suffix);
-    fs::copy_file(backup, file);
+    copy_with_log(backup, file);
     store restored = opened(file);
     CHECK(content_of(restored) == saved);
 }

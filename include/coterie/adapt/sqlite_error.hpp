@@ -14,8 +14,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 enum class sqlite_errc : std::uint8_t {
     /// There is no such directory, no permission, or no regular file. To do: check the path.
     cannot_open,
-    /// Another process has the file open, or another store of this process. To do: close it there, or take another
-    /// path.
+    /// Another process has the file open, or another connection of this process. To do: close it there, or take
+    /// another path.
     in_use,
     /// The file can be read but not written. To do: check its permissions.
     read_only,
@@ -25,7 +25,8 @@ enum class sqlite_errc : std::uint8_t {
     foreign,
     /// A later version of the library has written the file. To do: upgrade this program.
     unsupported_version,
-    /// Bytes have changed or are missing. To do: delete the file, and copy the data from other replicas.
+    /// Bytes have changed or are missing. To do: delete the file and its `-wal`, and copy the data from other replicas.
+    /// Inspect only a copy of the two, because another program that opens them can hide the damage.
     damaged,
     /// The disk has failed, or there is no memory. To do: check the machine.
     failed,

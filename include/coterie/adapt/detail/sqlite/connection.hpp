@@ -86,7 +86,7 @@ public:
     [[nodiscard]] sqlite3* get() const noexcept { return db_; }
     /// Returns the name of the file layer below the checksums. Requires: `open` has succeeded, as for the next three.
     [[nodiscard]] const char* vfs() const noexcept { return vfs_->name_below(); }
-    [[nodiscard]] page_checksums& checksums() noexcept { return vfs_->checksums(); }
+    [[nodiscard]] page_checksums& checksums() const noexcept { return vfs_->checksums(); }
     /// Returns the file as its file layer has it.
     [[nodiscard]] sqlite3_file* file() const noexcept { return file_of(SQLITE_FCNTL_FILE_POINTER); }
     /// Returns the write-ahead log, or null while SQLite has none open.

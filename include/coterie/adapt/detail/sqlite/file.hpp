@@ -121,6 +121,11 @@ public:
         return fail(::sqlite3_extended_errcode(connection_.get()));
     }
     [[nodiscard]] unexpected<sqlite_error> fail(sqlite_errc code, std::string detail) const {
+        // The log may be the only evidence. SQLite drops its commits from the damage on, and deletes it when it closes.
+        if (code == sqlite_errc::damaged && had_log_)
+            detail +=
+                "; inspect only a copy of the file and its -wal, because sqlite3 deletes the -wal "
+                "and can hide the damage";
         return unexpected(sqlite_error{code, path_, std::move(detail)});
     }
 
@@ -150,6 +155,7 @@ private:
     int version_ = 0;
     int page_bytes_ = 0;
     bool has_tables_ = false;
+    bool is_stamped_ = false;
     bool had_log_ = false;  // before the file was opened
     std::optional<std::int64_t> log_end_;
 };
@@ -165,13 +171,13 @@ inline auto sqlite_file::open(const sqlite_schema& schema, const sqlite_settings
     if (done.has_value()) done = identify(schema);
     if (!done.has_value()) return done;
 
-    const bool is_stamped = settings.access == sqlite_access::unlogged ||
-                            (schema.stamped_since && version_ >= *schema.stamped_since);
+    is_stamped_ = settings.access == sqlite_access::unlogged ||
+                  (schema.stamped_since && version_ >= *schema.stamped_since);
     const bool is_reader = settings.access == sqlite_access::reader;
-    if (!is_reader && (is_stamped || !schema.stamped_since)) done = verify_log();
+    if (!is_reader && (is_stamped_ || !schema.stamped_since)) done = verify_log();
     if (!done.has_value()) return done;
     // The identity was read unchecked, because another version may have other checksums. Its page is read again.
-    checksums().start(page_bytes_, is_stamped);
+    checksums().start(page_bytes_, is_stamped_);
     ::sqlite3_db_release_memory(connection_.get());
     if (is_reader) return {};
     if (version_ == 0 && !has_tables_) return create(schema);
@@ -395,6 +401,12 @@ inline bool sqlite_file::is_full(int result) const noexcept {
 }
 
 inline unexpected<sqlite_error> sqlite_file::fail(int result) const {
+    // A page that another program has written cannot be told from a damaged one, so both are refused.
+    if (is_stamped_ && connection_.checksums().has_mismatch())
+        return fail(sqlite_errc::damaged,
+                    "a page does not match its checksum: the disk has changed it, or another "
+                    "program has, as VACUUM and .backup do; take backups from the running node, "
+                    "or stop it and copy its directory");
     sqlite_errc code = is_full(result) ? sqlite_errc::no_space : sqlite_errc::failed;
     switch (result & 0xFF) {
         case SQLITE_CANTOPEN:

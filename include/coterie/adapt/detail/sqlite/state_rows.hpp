@@ -85,8 +85,6 @@ private:
     }
     bool is_ok(int result) {
         if (result == SQLITE_OK || result == SQLITE_ROW || result == SQLITE_DONE) return !error_;
-        if (file_.checksums().has_mismatch())
-            return is_ok(file_.fail(sqlite_errc::damaged, "a page does not match its checksum"));
         return is_ok(file_.fail(result));
     }
     bool begin() {
