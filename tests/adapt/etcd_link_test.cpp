@@ -172,6 +172,35 @@ TEST_CASE("A watch fails if its stream misses a put or a removal, and only then"
     CHECK(unnoticed.empty());
 }
 
+TEST_CASE("A watch does not miss a removal at the revision that etcd has compacted") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    const test::etcd_servers etcd(1);
+    test::etcd_asker link(etcd.addresses()[0]);
+    const std::uint64_t seen = link.put("k/gone", "1").revision;
+    const std::uint64_t removal = link.commit({.then = {coordination::erase("k/gone")}}).revision;
+    link.put("k/new", "1");
+    etcd.etcdctl({"compact", "--physical", std::to_string(removal)});
+    const reply r = link.poll(all_below("k/"), seen);
+    CHECK(r.is_whole);
+    REQUIRE(r.keys.size() == 1);
+    CHECK(r.keys.front().key == "k/new");
+}
+
+TEST_CASE("A transaction of conditions alone needs no right to write, and changes nothing") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    test::etcd_servers etcd(1, {}, {"--bcrypt-cost", "4"});
+    const std::uint64_t revision = test::etcd_asker(etcd.addresses()[0]).put("k", "1").revision;
+    etcd.add_user("app", {"app/"});
+    etcd.etcdctl({"role", "grant-permission", "app", "read", "k"});
+    test::etcd_asker link(etcd.addresses()[0], as_user());
+    CHECK(link.commit({.when = {{.key = "k", .modified = revision}}}) ==
+          reply{.revision = revision});
+    const reply refused = link.commit({.when = {coordination::absent("k")}});
+    CHECK(refused.error == store_errc::refused);
+    REQUIRE(refused.keys.size() == 1);
+    CHECK(refused.keys.front().value == "1");
+}
+
 TEST_CASE("Refusals of etcd are final and have its reason, in the shapes of each version") {
     if (!test::has_programs({"etcd", "etcdctl"})) return;
     test::etcd_servers etcd(1, {}, {"--bcrypt-cost", "4", "--quota-backend-bytes", "500000"});

@@ -92,6 +92,14 @@ struct exchange {
 const std::string done = R"({"header":{"revision":"7"}})";
 const std::string old_token = R"({"error":"etcdserver: invalid auth token","code":16})";
 
+/// Returns the response to a transaction that counts two ranges.
+std::string counted(bool has_succeeded, int first, int second) {
+    return R"({"header":{"revision":"7"},"succeeded":)" +
+           std::string(has_succeeded ? "true" : "false") +
+           R"(,"responses":[{"response_range":{"count":")" + std::to_string(first) +
+           R"("}},{"response_range":{"count":")" + std::to_string(second) + R"("}}]})";
+}
+
 }  // namespace
 
 TEST_CASE("A lease that is there already is renewed") {
@@ -241,13 +249,13 @@ TEST_CASE("A watch misses nothing when it moves to another server") {
     REQUIRE(all.size() == 2);
     CHECK(all[0].what == http_kind::close);
     CHECK(all[0].number == old.number);
-    CHECK(all[1].text.find(R"("start_revision":"6")") != std::string::npos);
+    CHECK(all[1].text.find(R"("start_revision":"5")") != std::string::npos);
     x.tell_change(old, 9);
     CHECK(x.answers().empty());
     x.tell(all[1], "", http_kind::lost);
     CHECK(x.answer_to(2).error == store_errc::no_answer);
     x.poll(3, 5, "b");
-    CHECK(x.sent_one("/v3/watch").text.find(R"("start_revision":"6")") != std::string::npos);
+    CHECK(x.sent_one("/v3/watch").text.find(R"("start_revision":"5")") != std::string::npos);
 }
 
 TEST_CASE("Where etcd has forgotten the changes, a poll gets all keys") {
@@ -264,7 +272,7 @@ TEST_CASE("Where etcd has forgotten the changes, a poll gets all keys") {
     CHECK(got.is_whole);
     CHECK(got.revision == 7);
     x.poll(2, 7);
-    CHECK(x.sent_one("/v3/watch").text.find(R"("start_revision":"8")") != std::string::npos);
+    CHECK(x.sent_one("/v3/watch").text.find(R"("start_revision":"7")") != std::string::npos);
 }
 
 TEST_CASE("A watch remembers whole revisions, and as much as it may") {
@@ -280,7 +288,7 @@ TEST_CASE("A watch remembers whole revisions, and as much as it may") {
     CHECK(x.answers().empty());
     const auto all = x.sent();
     REQUIRE(all.size() == 2);
-    CHECK(all[1].text.find(R"("start_revision":"5")") != std::string::npos);
+    CHECK(all[1].text.find(R"("start_revision":"4")") != std::string::npos);
 }
 
 TEST_CASE("A poll gets whole revisions, and all of them however short the history is") {
@@ -376,10 +384,10 @@ TEST_CASE("A poll without news is answered when etcd still has a majority") {
 }
 
 TEST_CASE("A stream must deliver the change that an audit has found") {
-    const auto [range, has_changed] = GENERATE(table<std::string, bool>({
-        {R"({"count":"2"})", false},
-        {R"({"count":"1"})", true},
-        {R"({"count":"2","kvs":[{"key":"aw=="}]})", true},
+    const auto [count, has_put, has_changed] = GENERATE(table<int, bool, bool>({
+        {2, false, false},
+        {1, false, true},
+        {2, true, true},
     }));
     const bool is_alive = GENERATE(false, true);
     exchange x;
@@ -387,9 +395,7 @@ TEST_CASE("A stream must deliver the change that an audit has found") {
     const auto watch = x.sent_one("/v3/watch");
     x.pass(15s);
     x.tell(x.sent_one("/v3/kv/range"), done);
-    x.tell(x.sent_one("/v3/kv/txn"),
-           R"({"header":{},"responses":[{"response_range":{"count":"2"}},{"response_range":)" +
-               range + "}]}");
+    x.tell(x.sent_one("/v3/kv/txn"), counted(!has_put, 2, count));
     CHECK(x.answer_to(1) == reply{.revision = 4});
     x.poll(2, 4);
     if (is_alive) x.tell_change(watch, 5);
@@ -413,15 +419,15 @@ TEST_CASE("An audit reads an old revision once after each change, and gets over 
         for (const auto& a : x.answers()) CHECK(a.text.error == store_errc::none);
         return sent.text;
     };
-    CHECK(audit(4, done).contains(R"("revision":"4")"));
-    CHECK_FALSE(audit(4, done).contains(R"("revision")"));
+    CHECK(audit(4, counted(true, 0, 0)).contains(R"("revision":"4")"));
+    CHECK_FALSE(audit(4, counted(true, 0, 0)).contains(R"("revision")"));
     x.tell_change(watch, 5);
     CHECK(audit(5, R"({"error":"etcdserver: mvcc: required revision has been compacted"})")
               .contains(R"("revision":"5")"));
     const auto reopening = x.sent();
     REQUIRE(reopening.size() == 2);
     CHECK(reopening[0].what == http_kind::close);
-    CHECK(reopening[1].text.contains(R"("start_revision":"6")"));
+    CHECK(reopening[1].text.contains(R"("start_revision":"5")"));
 }
 
 TEST_CASE("Audits spare a store that is unchanged, a large range and a slow server") {
@@ -444,7 +450,8 @@ TEST_CASE("Audits spare a store that is unchanged, a large range and a slow serv
                 if (count.empty())
                     x.pass(2s);
                 else
-                    x.tell(audit, header + R"(,"responses":[)" + range + ',' + range + "]}");
+                    x.tell(audit, header + R"(,"succeeded":true,"responses":[)" + range + ',' +
+                                      range + "]}");
             }
         }
         return audits;
@@ -457,7 +464,7 @@ TEST_CASE("Audits spare a store that is unchanged, a large range and a slow serv
 }
 
 TEST_CASE("An audit has no more reads than a transaction may") {
-    exchange x;
+    exchange x({.max_watches = 1});
     for (std::uint64_t i = 1; i <= 100; ++i) x.poll(i, 4, "a", std::to_string(i));
     x.pass(1s);
     (void)x.sent();
@@ -469,6 +476,78 @@ TEST_CASE("An audit has no more reads than a transaction may") {
         CHECK(adapt::detail::parse_json(audit.text).at("success").size() == 2 * ranges);
         x.tell(audit, done);
     }
+}
+
+TEST_CASE("An audit that finds a change breaks its own stream alone") {
+    exchange x;
+    x.poll(1, 4, "a", "changed");
+    x.poll(2, 4, "a", "same");
+    CHECK(x.sent().size() == 2);
+    x.pass(15s);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    CHECK(x.answers().size() == 2);
+    x.poll(3, 4, "a", "changed");
+    x.poll(4, 4, "a", "same");
+    x.tell(x.sent_one("/v3/kv/txn"), counted(false, 1, 1));
+    x.tell(x.sent_one("/v3/kv/txn"), counted(true, 1, 1));
+    x.pass(2s);
+    CHECK(x.answer_to(3).error == store_errc::no_answer);
+    CHECK(x.protocol.status().watches == 1);
+}
+
+TEST_CASE("A line during an audit proves its stream, and the change is audited again") {
+    exchange x;
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    x.pass(15s);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    x.tell_change(watch, 5);
+    x.tell(x.sent_one("/v3/kv/txn"), counted(false, 1, 1));
+    x.poll(2, 5);
+    x.pass(15s);
+    CHECK(x.protocol.status().watches == 1);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    (void)x.sent_one("/v3/kv/txn");
+}
+
+TEST_CASE("A watch starts at the revision that it has seen, and does not repeat it") {
+    exchange x;
+    x.poll(1, 4);
+    const auto watch = x.sent_one("/v3/watch");
+    CHECK(watch.text.contains(R"("start_revision":"4")"));
+    x.tell_change(watch, 4);
+    CHECK(x.answers().empty());
+    x.tell_change(watch, 5);
+    CHECK(x.answer_to(1).keys.size() == 1);
+    // The start 0 would skip all changes so far.
+    x.poll(2, 0, "a", "other");
+    CHECK(x.sent_one("/v3/watch").text.contains(R"("start_revision":"1")"));
+}
+
+TEST_CASE("A watch does not ask again for a revision that was too long for a line") {
+    exchange x;
+    x.poll(1, 4);
+    x.tell(x.sent_one("/v3/watch"), "", http_kind::too_long);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    CHECK(x.answer_to(1).is_whole);
+    x.poll(2, 7);
+    CHECK(x.sent_one("/v3/watch").text.contains(R"("start_revision":"8")"));
+}
+
+TEST_CASE("A free lock takes one look, and a queue takes a plain range besides") {
+    exchange x;
+    const request look{.what = request::preceding, .revision = 7, .keys = {.key = "a/~1.1"}};
+    x.ask(1, look);
+    x.tell(x.sent_one("/v3/kv/txn"), counted(true, 1, 1));
+    CHECK(x.answer_to(1) == reply{.revision = 7});
+    x.ask(2, look);
+    x.tell(x.sent_one("/v3/kv/txn"), counted(true, 1, 2));
+    x.tell(x.sent_one("/v3/kv/range"), R"({"header":{"revision":"8"},"kvs":[{"key":"YS9+"}]})");
+    CHECK(x.answer_to(2) == reply{.revision = 8, .keys = {{.key = "a/~"}}});
+    x.ask(3, look);
+    x.tell(x.sent_one("/v3/kv/txn"), counted(true, 1, 2));
+    x.tell(x.sent_one("/v3/kv/range"), "", http_kind::lost);
+    CHECK(x.answer_to(3).error == store_errc::no_answer);
 }
 
 TEST_CASE("A stream without progress notifications is broken") {

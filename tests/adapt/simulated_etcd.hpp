@@ -14,6 +14,7 @@
 #include <optional>
 #include <sstream>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -52,6 +53,25 @@ struct coterie::codec<coterie::adapt::http_message> {
 
 namespace coterie::test {
 
+/// A release 3.minor.patch of etcd, and what its source does differently from others.
+struct etcd_version {
+    int minor = 4;
+    int patch = 23;
+
+    /// A watch gets no progress notification until the store has reached its start (mvcc/watchable_store.go).
+    [[nodiscard]] bool skips_future_progress() const {
+        return std::tuple(minor, patch) >= std::tuple(6, 2) || (minor == 5 && patch >= 22) ||
+               (minor == 4 && patch >= 38);
+    }
+    /// A compaction drops the removals of its own revision, yet a watch may start there (mvcc/key_index.go).
+    [[nodiscard]] bool compacts_last_removal() const {
+        return (minor == 4 && patch < 34) || (minor == 5 && patch < 16);
+    }
+    /// A transaction without writes panics if it fetches a key after its cancellation (etcdserver/apply.go). Comparisons
+    /// and counts never look for a cancellation (mvcc/kvstore_txn.go).
+    [[nodiscard]] bool crashes_on_cancel() const { return minor == 5 && patch <= 6; }
+};
+
 /// One server of etcd.
 class simulated_etcd {
 public:
@@ -60,35 +80,90 @@ public:
     using event = coordination::server_event;
     using error = coordination::server_errc;
     using output = protocol_output<address, message, event>;
+    using key_values = std::vector<coordination::key_value>;
+
+    explicit simulated_etcd(etcd_version version) : version_(version) {}
 
     [[nodiscard]] coordination::server_status status() const { return keys_.status(); }
+    [[nodiscard]] std::uint64_t revision() const { return keys_.keys().revision(); }
+    /// Returns whether etcd would have crashed. The simulation goes on.
+    [[nodiscard]] bool has_crashed() const { return has_crashed_; }
+    [[nodiscard]] std::size_t created_watches() const { return created_watches_; }
+    /// Returns all changes so far, also the compacted ones.
+    [[nodiscard]] const key_values& changes() const { return changes_; }
+    [[nodiscard]] key_values keys_at(std::uint64_t revision) const {
+        std::map<std::string, const coordination::key_value*> last;
+        for (const auto& k : changes_)
+            if (k.modified <= revision) last[k.key] = &k;
+        key_values all;
+        for (const auto& [name, k] : last)
+            if (k->exists()) all.push_back(*k);
+        return all;
+    }
+
+    /// Sets how long the read-only transactions take that begin from now on.
+    void set_read_time(std::chrono::nanoseconds d) { read_time_ = d; }
+    /// Lets a member serve the watches that stays at the present revision for a time.
+    void lag(steady_time until) {
+        if (!lagging_at_) lagging_at_ = revision();
+        lag_until_ = until;
+    }
+    /// A member that lags applies the changes before it applies the compaction.
+    void compact(std::uint64_t revision, steady_time now, output& out) {
+        lagging_at_.reset();
+        tick(now, out);
+        compacted_ = std::max(compacted_, revision);
+    }
+
     void start(steady_time now, output& out) {
         keys_.start(now, answers_);
-        answer(now, out);
+        logged_ = revision();
+        tick(now, out);
     }
     std::expected<void, error> receive(const std::string& from, const message& m, steady_time now,
                                        output& out) {
         if (m.what == adapt::http_kind::close) {
-            std::erase_if(asked_, [&](const auto& a) {
-                return a.second.from == from && a.second.number == m.number;
-            });
+            cancel([&](const call& c) { return c.from == from && c.number == m.number; });
             return {};
         }
         std::istringstream lines(m.text);  // a stream has one for each watch
         for (std::string line; std::getline(lines, line);) {
             call c{.from = from, .number = m.number, .path = m.path, .text = json::parse(line)};
-            if (m.what == adapt::http_kind::stream)
-                say(c, {{"result", {{"created", true}}}}, adapt::http_kind::line, out);
-            begin(std::move(c), now);
+            if (c.path == "/v3/watch")
+                create_watch(std::move(c), now, out);
+            else if (c.path == "/v3/kv/range")
+                say(c, read_range(c.text), adapt::http_kind::answer, out);
+            else if (c.path == "/v3/kv/txn" && is_read_only(c.text))
+                reads_.emplace(now + read_time_, std::move(c));
+            else
+                say(c, write(c, now), adapt::http_kind::answer, out);
         }
-        answer(now, out);
+        tick(now, out);
         return {};
+    }
+    void stream_changed(const std::string& peer, stream_state state, steady_time /*now*/,
+                        output& /*out*/) {
+        if (state != stream_state::ready) cancel([&](const call& c) { return c.from == peer; });
     }
     void tick(steady_time now, output& out) {
         keys_.tick(now, answers_);
-        answer(now, out);
+        log_changes();
+        if (now >= lag_until_) lagging_at_.reset();
+        while (!reads_.empty() && reads_.begin()->first <= now) {
+            const call c = reads_.extract(reads_.begin()).mapped();
+            say(c, read_transaction(c.text), adapt::http_kind::answer, out);
+        }
+        for (watch& w : watches_) serve(w, now, out);
+        std::erase_if(watches_, [](const watch& w) { return w.is_cancelled; });
     }
-    [[nodiscard]] std::optional<steady_time> next_deadline() const { return keys_.next_deadline(); }
+    [[nodiscard]] std::optional<steady_time> next_deadline() const {
+        steady_time next = keys_.next_deadline().value_or(steady_time::max());
+        if (lagging_at_) next = std::min(next, lag_until_);
+        if (!reads_.empty()) next = std::min(next, reads_.begin()->first);
+        for (const watch& w : watches_)
+            next = std::min({next, w.progress_at, w.synced_at.value_or(next)});
+        return next == steady_time::max() ? std::nullopt : std::optional(next);
+    }
 
 private:
     using json = nlohmann::json;
@@ -100,8 +175,19 @@ private:
         std::uint64_t number = 0;
         std::string path;
         json text;
-        request asked{};
     };
+    struct watch {
+        call asked;
+        std::uint64_t start = 0;
+        std::uint64_t next = 0;  // the first revision that was not sent
+        steady_time progress_at;
+        std::optional<steady_time> synced_at;  // for a watch that starts in the past
+        bool has_sent_changes = false;         // since the last progress notification was due
+        bool is_cancelled = false;
+    };
+
+    static constexpr std::chrono::milliseconds sync_period{100};
+    static constexpr std::chrono::minutes progress_period{10};
 
     static std::uint64_t number(const json& in, const char* name) {
         return std::stoull(in.value(name, "0"));
@@ -109,27 +195,43 @@ private:
     static std::string bytes(const json& in, const char* name) {
         return adapt::from_base64(in.value(name, "")).value();
     }
-    /// Returns a prefix that covers the range. `within` drops the other keys.
-    static coordination::key_range range(const json& in) {
-        const std::string key = bytes(in, "key");
-        if (!in.contains("range_end")) return {.key = key};
-        const std::string end = bytes(in, "range_end");
-        return coordination::all_below({key.begin(), std::ranges::mismatch(key, end).in1});
-    }
-    static std::vector<coordination::key_value> within(const json& in,
-                                                       std::vector<coordination::key_value> keys) {
+    static json list(const json& in, const char* name) { return in.value(name, json::array()); }
+    static key_values within(const json& in, key_values keys) {
         const std::string from = bytes(in, "key");
         const std::string end = in.contains("range_end") ? bytes(in, "range_end") : from + '\0';
         std::erase_if(keys, [&](const auto& k) { return k.key < from || k.key >= end; });
         return keys;
     }
-    /// Whether it is the transaction that only reads a queue.
-    static bool is_look(const json& t) {
-        return t.contains("compare") && !t["compare"].empty() && t["compare"][0].contains("lease");
+    static json header(std::uint64_t revision) {
+        return {{"header", {{"revision", std::to_string(revision)}}}};
     }
-    /// Whether it is the audit of quiet watches. The simulation reports broken streams, so an audit finds nothing.
-    static bool is_audit(const json& t) { return t.contains("success") && !t.contains("compare"); }
-    static request question(const call& c) {
+    static json key(const coordination::key_value& k) {
+        json j{{"key", adapt::to_base64(k.key)}, {"mod_revision", std::to_string(k.modified)}};
+        if (!k.exists()) return j;
+        j["value"] = adapt::to_base64(k.value);
+        j["create_revision"] = std::to_string(k.created);
+        j["lease"] = std::to_string(k.lease);
+        return j;
+    }
+    static void say(const call& c, const json& text, adapt::http_kind what, output& out) {
+        out.messages.push_back({.to = c.from,
+                                .message = {.what = what, .number = c.number, .text = text.dump()},
+                                .via = channel::stream});
+    }
+
+    template <class Matches>
+    void cancel(const Matches& matches) {
+        std::erase_if(watches_, [&](const watch& w) { return matches(w.asked); });
+        std::erase_if(reads_, [&](const auto& entry) {
+            const call& c = entry.second;
+            if (!matches(c)) return false;
+            if (version_.crashes_on_cancel() && fetches_key(c.text)) has_crashed_ = true;
+            return true;
+        });
+    }
+
+    // Writes:
+    static request request_of(const call& c) {
         const json& t = c.text;
         if (c.path == "/v3/lease/grant")
             return {.what = request::grant,
@@ -139,102 +241,33 @@ private:
             return {.what = request::renew, .lease = number(t, "ID")};
         if (c.path == "/v3/lease/revoke")
             return {.what = request::revoke, .lease = number(t, "ID")};
-        if (c.path == "/v3/watch") {
-            const json& create = t.at("create_request");
-            return {.what = request::poll,
-                    .revision = number(create, "start_revision") - 1,
-                    .keys = range(create)};
-        }
-        if (c.path == "/v3/kv/range") return {.what = request::list, .keys = range(t)};
-        if (is_look(t)) return {.what = request::list, .keys = range(t["compare"][0])};
-        if (is_audit(t)) return {.what = request::list, .keys = coordination::all_below("")};
         request q{.what = request::commit};
         for (const json& w : t.at("compare"))
             q.changes.when.push_back({bytes(w, "key"), number(w, "mod_revision")});
         for (const json& w : t.at("success")) {
-            const bool puts = w.contains("request_put");
-            const json& change = w.at(puts ? "request_put" : "request_delete_range");
-            q.changes.then.push_back(puts ? coordination::put(bytes(change, "key"),
-                                                              bytes(change, "value"),
-                                                              number(change, "lease"))
-                                          : coordination::erase(bytes(change, "key")));
+            if (w.contains("request_put")) {
+                const json& put = w.at("request_put");
+                q.changes.then.push_back(coordination::put(bytes(put, "key"), bytes(put, "value"),
+                                                           number(put, "lease")));
+            } else if (w.contains("request_delete_range")) {
+                q.changes.then.push_back(
+                    coordination::erase(bytes(w.at("request_delete_range"), "key")));
+            }
         }
         return q;
     }
-
-    void begin(call c, steady_time now) {
-        c.asked = question(c);
-        if (c.asked.what == request::grant && keys_.keys().leases().contains(c.asked.lease)) {
-            refusals_.emplace_back(std::move(c), "etcdserver: lease already exists");
-            return;
-        }
-        const request q = c.asked;
-        asked_.emplace(keys_.ask(q, now, answers_), std::move(c));
-    }
-    void answer(steady_time now, output& out) {
-        for (auto& [c, why] : std::exchange(refusals_, {}))
-            say(c, json{{"error", why}}, adapt::http_kind::answer, out);
-        while (!answers_.events.empty()) {
-            for (auto& e : std::exchange(answers_.events, {})) {
-                const auto at = asked_.find(e.event.number);
-                if (at == asked_.end()) continue;
-                call c = std::move(at->second);
-                asked_.erase(at);
-                reply& r = e.event.answer;
-                const bool is_watch = c.asked.what == request::poll;
-                if (is_watch) r.keys = within(c.text["create_request"], std::move(r.keys));
-                if (!is_watch || !r.keys.empty())
-                    say(c, text_of(c, r),
-                        is_watch ? adapt::http_kind::line : adapt::http_kind::answer, out);
-                if (!is_watch) continue;
-                c.asked.revision = r.revision;
-                const request q = c.asked;
-                asked_.emplace(keys_.ask(q, now, answers_), std::move(c));
-            }
-        }
-    }
-    static void say(const call& c, const json& text, adapt::http_kind what, output& out) {
-        out.messages.push_back({.to = c.from,
-                                .message = {.what = what, .number = c.number, .text = text.dump()},
-                                .via = channel::stream});
-    }
-
-    static json key(const coordination::key_value& k) {
-        json j{{"key", adapt::to_base64(k.key)}, {"mod_revision", std::to_string(k.modified)}};
-        if (!k.exists()) return j;
-        j["value"] = adapt::to_base64(k.value);
-        j["create_revision"] = std::to_string(k.created);
-        j["lease"] = std::to_string(k.lease);
-        return j;
-    }
-    static json text_of(const call& c, const reply& r) {
-        json j{{"header", {{"revision", std::to_string(r.revision)}}}};
-        switch (c.asked.what) {
-            case request::grant:
-            case request::renew:
-                j["ID"] = std::to_string(c.asked.lease);
-                if (r.error == coordination::store_errc::none)
-                    j["TTL"] = std::to_string(r.ttl / std::chrono::seconds(1));
-                return c.asked.what == request::grant ? j : json{{"result", j}};
-            case request::list:
-                if (is_audit(c.text)) return j;
-                if (!is_look(c.text)) {
-                    j["kvs"] = found(c.text, r.keys);
-                    return j;
-                }
-                j["succeeded"] = std::ranges::none_of(within(c.text["compare"][0], r.keys),
-                                                      &coordination::key_value::lease);
-                for (const json& read : c.text["success"])
-                    j["responses"].push_back(
-                        {{"response_range", {{"kvs", found(read["request_range"], r.keys)}}}});
-                return j;
-            case request::poll:
-                j["watch_id"] = c.text["create_request"]["watch_id"];
-                for (const auto& k : r.keys)
-                    j["events"].push_back(
-                        {{"type", k.exists() ? "PUT" : "DELETE"}, {"kv", key(k)}});
-                return {{"result", j}};
-            default: break;
+    json write(const call& c, steady_time now) {
+        const request q = request_of(c);
+        if (q.what == request::grant && keys_.keys().leases().contains(q.lease))
+            return {{"error", "etcdserver: lease already exists"}};
+        keys_.ask(q, now, answers_);
+        const reply r = std::exchange(answers_.events, {}).at(0).event.answer;
+        json j = header(r.revision);
+        if (q.what == request::grant || q.what == request::renew) {
+            j["ID"] = std::to_string(q.lease);
+            if (r.error == coordination::store_errc::none)
+                j["TTL"] = std::to_string(r.ttl / std::chrono::seconds(1));
+            return q.what == request::grant ? j : json{{"result", j}};
         }
         if (r.error == coordination::store_errc::no_lease)
             return {{"error", "etcdserver: requested lease not found"}};
@@ -246,26 +279,147 @@ private:
         }
         return j;
     }
+    void log_changes() {
+        while (logged_ < revision()) {
+            const reply r = keys_.keys().read(
+                {.what = request::poll, .revision = logged_, .keys = coordination::all_below("")});
+            changes_.insert(changes_.end(), r.keys.begin(), r.keys.end());
+            logged_ = r.revision;
+        }
+    }
+
+    // Reads:
+    /// Other transactions go through the Raft log, where nobody can cancel them (etcdserver/v3_server.go).
+    static bool is_read_only(const json& t) {
+        const auto is_range = [](const json& j) { return j.contains("request_range"); };
+        return std::ranges::all_of(list(t, "success"), is_range) &&
+               std::ranges::all_of(list(t, "failure"), is_range);
+    }
+    [[nodiscard]] key_values keys_in(const json& range) const {
+        if (range.contains("revision")) return within(range, keys_at(number(range, "revision")));
+        return within(
+            range,
+            keys_.keys().read({.what = request::list, .keys = coordination::all_below("")}).keys);
+    }
+    /// A comparison must hold for each key of its range. In an empty range it is made with zero.
+    [[nodiscard]] bool holds(const json& comparison) const {
+        key_values keys = keys_in(comparison);
+        if (keys.empty()) keys.emplace_back();
+        return std::ranges::all_of(keys, [&comparison](const auto& k) {
+            const bool is_lease = comparison.at("target") == "LEASE";
+            const std::uint64_t is = is_lease ? k.lease : k.modified;
+            const std::uint64_t given = number(comparison, is_lease ? "lease" : "mod_revision");
+            return comparison.at("result") == "LESS" ? is < given : is == given;
+        });
+    }
+    [[nodiscard]] bool succeeds(const json& t) const {
+        return std::ranges::all_of(list(t, "compare"), [this](const json& j) { return holds(j); });
+    }
+    [[nodiscard]] json branch_of(const json& t) const {
+        return list(t, succeeds(t) ? "success" : "failure");
+    }
+    [[nodiscard]] bool fetches_key(const json& t) const {
+        return std::ranges::any_of(branch_of(t), [this](const json& j) {
+            const json& range = j.at("request_range");
+            return !range.value("count_only", false) && !keys_in(range).empty();
+        });
+    }
+    [[nodiscard]] json read_transaction(const json& t) const {
+        json j = header(revision());
+        j["succeeded"] = succeeds(t);
+        for (const json& step : branch_of(t)) {
+            json found = read_range(step.at("request_range"));
+            if (found.contains("error")) return found;
+            j["responses"].push_back({{"response_range", std::move(found)}});
+        }
+        return j;
+    }
     /// Only places in queues are sorted. A range is one page.
-    static json found(const json& asked, std::vector<coordination::key_value> keys) {
-        keys = within(asked, std::move(keys));
-        if (asked.contains("max_create_revision")) {
-            std::erase_if(keys, [most = number(asked, "max_create_revision")](const auto& k) {
+    [[nodiscard]] json read_range(const json& range) const {
+        if (range.contains("revision") && number(range, "revision") < compacted_)
+            return {{"error", "etcdserver: mvcc: required revision has been compacted"}};
+        key_values keys = keys_in(range);
+        json j = header(revision());
+        j["count"] = std::to_string(keys.size());
+        if (range.value("count_only", false)) return j;
+        if (range.contains("max_create_revision")) {
+            std::erase_if(keys, [most = number(range, "max_create_revision")](const auto& k) {
                 return k.created > most;
             });
             std::ranges::sort(keys, std::ranges::greater(), &coordination::key_value::created);
             if (!keys.empty()) keys.resize(1);
         }
-        json all = json::array();
-        if (!asked.value("count_only", false))
-            for (const auto& k : keys) all.push_back(key(k));
-        return all;
+        for (const auto& k : keys)
+            if (k.modified >= number(range, "min_mod_revision")) j["kvs"].push_back(key(k));
+        return j;
     }
 
+    // Watches:
+    [[nodiscard]] std::uint64_t watched_revision() const {
+        return lagging_at_.value_or(revision());
+    }
+    void say_line(const watch& w, json result, output& out) const {
+        result.update(header(watched_revision()));
+        result["watch_id"] = w.asked.text.at("create_request").at("watch_id");
+        say(w.asked, {{"result", std::move(result)}}, adapt::http_kind::line, out);
+    }
+    /// The start 0 stands for the next revision.
+    void create_watch(call c, steady_time now, output& out) {
+        const std::uint64_t start = number(c.text.at("create_request"), "start_revision");
+        watch w{.asked = std::move(c),
+                .start = start,
+                .next = start == 0 ? watched_revision() + 1 : start,
+                .progress_at = now + progress_period,
+                .synced_at = std::nullopt};
+        if (w.next <= watched_revision()) w.synced_at = now + sync_period;
+        say_line(w, {{"created", true}}, out);
+        watches_.push_back(std::move(w));
+        ++created_watches_;
+    }
+    void serve(watch& w, steady_time now, output& out) {
+        if (w.synced_at && now < *w.synced_at) return;
+        w.synced_at.reset();
+        if (w.next < compacted_) {
+            w.is_cancelled = true;
+            return say_line(
+                w, {{"canceled", true}, {"compact_revision", std::to_string(compacted_)}}, out);
+        }
+        if (w.next <= watched_revision()) send_changes(w, out);
+        if (now < w.progress_at) return;
+        w.progress_at = now + progress_period;
+        const bool is_skipped = version_.skips_future_progress() && watched_revision() < w.start;
+        if (!std::exchange(w.has_sent_changes, false) && !is_skipped)
+            say_line(w, json::object(), out);
+    }
+    void send_changes(watch& w, output& out) {
+        const auto first =
+            std::ranges::lower_bound(changes_, w.next, {}, &coordination::key_value::modified);
+        json events = json::array();
+        for (const auto& k : within(w.asked.text.at("create_request"), {first, changes_.end()})) {
+            const bool is_dropped =
+                version_.compacts_last_removal() && !k.exists() && k.modified == compacted_;
+            if (k.modified <= watched_revision() && !is_dropped)
+                events.push_back({{"type", k.exists() ? "PUT" : "DELETE"}, {"kv", key(k)}});
+        }
+        w.next = watched_revision() + 1;
+        if (events.empty()) return;
+        w.has_sent_changes = true;
+        say_line(w, {{"events", std::move(events)}}, out);
+    }
+
+    etcd_version version_;
     coordination::server keys_;
     coordination::server::output answers_;
-    std::map<std::uint64_t, call> asked_;
-    std::vector<std::pair<call, std::string>> refusals_;
+    key_values changes_;
+    std::uint64_t logged_ = 0;  // `changes_` is whole up to this revision.
+    std::uint64_t compacted_ = 0;
+    std::optional<std::uint64_t> lagging_at_;
+    steady_time lag_until_;
+    std::chrono::nanoseconds read_time_{};
+    std::multimap<steady_time, call> reads_;  // transactions, by the time of their response
+    std::vector<watch> watches_;
+    std::size_t created_watches_ = 0;
+    bool has_crashed_ = false;
 };
 
 /// A client of coordination/ with its way to etcd.

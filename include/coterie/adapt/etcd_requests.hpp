@@ -60,6 +60,8 @@ struct etcd_news {
                                                 std::string_view text);
 
 /// Returns the HTTP request for all changes after a revision. Its answer goes on until the client ends it.
+/// Newer releases of etcd report no progress to it on an idle store. Older ones omit the removals of `after + 1` if that
+/// revision is compacted. To avoid both, watch from one revision earlier and skip its changes, as `etcd_protocol` does.
 [[nodiscard]] etcd_call etcd_watch_for(const coordination::key_range& keys, std::uint64_t after);
 /// Reads one line of the answer to a watch.
 [[nodiscard]] etcd_news etcd_news_of(std::string_view line);
@@ -104,6 +106,22 @@ inline coordination::key_range siblings_of(const std::string& key) {
     return coordination::all_below(key.substr(0, folder + (key.find('~', folder) == folder)));
 }
 
+/// Returns a read-only transaction that counts the keys of ranges, whether or not its comparisons hold.
+///
+/// No read-only transaction may fetch a key. etcd 3.5.0 to 3.5.6 can crash if one does so after its client has gone.
+/// Comparisons and counts ignore the cancellation, as do transactions in the Raft log. A plain range only fails.
+/// Source: Txn in etcdserver/v3_server.go, applyTxn in apply.go, and rangeKeys in mvcc/kvstore_txn.go, of these releases.
+inline etcd_call compare_and_count(json comparisons, json ranges) {
+    json counts = json::array();
+    for (json& range : ranges) {
+        range["count_only"] = true;
+        counts.push_back({{"request_range", std::move(range)}});
+    }
+    return {.path = "/v3/kv/txn",
+            .text = text_of(
+                {{"compare", std::move(comparisons)}, {"success", counts}, {"failure", counts}})};
+}
+
 /// Where a condition does not hold, etcd reads what all of them name.
 inline json transaction_of(const coordination::transaction& t) {
     json compare = json::array();
@@ -127,6 +145,8 @@ inline json transaction_of(const coordination::transaction& t) {
         if (c.lease != 0) change["lease"] = std::to_string(c.lease);
         success.push_back({{"request_put", std::move(change)}});
     }
+    // An empty inner transaction keeps this one from being read-only, which is unsafe: see `compare_and_count`.
+    if (success.empty()) success.push_back({{"request_txn", json::object()}});
     return {{"compare", std::move(compare)},
             {"success", std::move(success)},
             {"failure", std::move(failure)}};
@@ -167,6 +187,13 @@ inline coordination::reply transaction_reply(const coordination::transaction& t,
         refusal.keys.back().key = t.when[i].key;
     }
     return refusal;
+}
+
+/// Returns the number of keys in one range of `compare_and_count`.
+inline std::uint64_t count_in(const json& response, std::size_t range) {
+    const json& counts = member(response, "responses");
+    if (!counts.is_array() || range >= counts.size()) return 0;
+    return number_in(member(counts[range], "response_range"), "count");
 }
 
 /// The response to a renewal is a stream of one line.
@@ -220,9 +247,9 @@ inline json preceding_of(const coordination::request& q) {
     return range;
 }
 
-/// Adds to a range what makes it the request for its changes after a revision.
-inline std::string watch_of(json range, std::uint64_t after) {
-    range["start_revision"] = std::to_string(after + 1);
+/// Adds to a range what makes it the request for its changes from a revision on.
+inline std::string watch_of(json range, std::uint64_t start) {
+    range["start_revision"] = std::to_string(start);
     range["progress_notify"] = true;
     return text_of({{"create_request", std::move(range)}});
 }
@@ -264,7 +291,7 @@ inline coordination::reply etcd_reply_to(const coordination::request& q, std::st
 }
 
 inline etcd_call etcd_watch_for(const coordination::key_range& keys, std::uint64_t after) {
-    return {.path = "/v3/watch", .text = detail::watch_of(detail::range_of(keys), after)};
+    return {.path = "/v3/watch", .text = detail::watch_of(detail::range_of(keys), after + 1)};
 }
 
 inline etcd_news etcd_news_of(std::string_view line) {

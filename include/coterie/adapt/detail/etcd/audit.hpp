@@ -2,12 +2,12 @@
 #pragma once
 
 // An audit asks etcd whether ranges have changed since the last revision that their watches have seen. It is one
-// transaction of reads.
+// transaction that compares and counts.
 //
 // A put leaves a key with a later revision. Without a put, a removal lowers the number of keys. Only a key that was
 // created and removed again leaves no trace, so an audit never advances the revision of a watch.
 //
-// Source: RangeResponse in rpc.proto of etcd 3.6.6, and etcdserver/apply.go of 3.4.23: `count` ignores the filters.
+// Source: applyCompare in etcdserver/apply.go of etcd 3.5.0: a comparison holds for a range if it holds for each key.
 
 #include <algorithm>
 #include <chrono>
@@ -57,7 +57,8 @@ private:
     static constexpr std::chrono::seconds first_backoff{10};
     static constexpr std::chrono::seconds last_backoff{1000};
 
-    std::uint64_t audited_ = 0;  // The store had this revision at the last audit.
+    // The store had this revision at the last audit. It is 0 if that audit has found a change.
+    std::uint64_t audited_ = 0;
     steady_time not_before_ = steady_time::min();
     std::chrono::seconds backoff_ = first_backoff;
     bool is_due_ = false;
@@ -69,41 +70,37 @@ struct audited_range {
     std::uint64_t seen = 0;
     /// The number of keys at the revision `seen`. It is read only once, since etcd may compact that revision.
     std::optional<std::uint64_t> key_count;
-    bool has_changed = false;
 };
 
 /// Returns the request of an audit.
 inline etcd_call audit_request(const std::vector<audited_range>& ranges) {
-    json reads = json::array();
+    json no_puts = json::array();
+    json counted = json::array();
     for (const audited_range& range : ranges) {
+        json no_put = span_of(range.keys);
+        no_put["target"] = "MOD";
+        no_put["result"] = "LESS";
+        no_put["mod_revision"] = std::to_string(range.seen + 1);
+        no_puts.push_back(std::move(no_put));
         if (!range.key_count.has_value()) {
             json before = span_of(range.keys);
             before["revision"] = std::to_string(range.seen);
-            before["count_only"] = true;
-            reads.push_back({{"request_range", std::move(before)}});
+            counted.push_back(std::move(before));
         }
-        json newer = span_of(range.keys);
-        newer["min_mod_revision"] = std::to_string(range.seen + 1);
-        newer["keys_only"] = true;
-        newer["limit"] = "1";
-        reads.push_back({{"request_range", std::move(newer)}});
+        counted.push_back(span_of(range.keys));
     }
-    return {.path = "/v3/kv/txn", .text = text_of({{"success", std::move(reads)}})};
+    return compare_and_count(std::move(no_puts), std::move(counted));
 }
 
-/// Sets `key_count` and `has_changed` of the ranges from the response to their audit.
-inline void read_audit(const json& response, std::vector<audited_range>& ranges) {
-    const json& results = member(response, "responses");
-    auto at = results.begin();
-    const auto next = [&] {
-        return at == results.end() ? json() : member(*at++, "response_range");
-    };
+/// Sets `key_count` of the ranges from the response to their audit. Returns: whether any of them has changed.
+[[nodiscard]] inline bool read_audit(const json& response, std::vector<audited_range>& ranges) {
+    bool has_changed = !is_true(response, "succeeded");
+    std::size_t next = 0;
     for (audited_range& range : ranges) {
-        if (!range.key_count.has_value()) range.key_count = number_in(next(), "count");
-        const json newer = next();
-        range.has_changed =
-            !member(newer, "kvs").empty() || number_in(newer, "count") != range.key_count;
+        if (!range.key_count.has_value()) range.key_count = count_in(response, next++);
+        if (count_in(response, next++) != range.key_count) has_changed = true;
     }
+    return has_changed;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -52,7 +52,8 @@ private:
         renewing,
         proving,  // that the leader which renewed has a majority
         reading,
-        looking,    // for the place before one in a queue
+        looking,    // whether a queue has other places
+        preceding,  // for the place of this library before one
         verifying,  // whether a transaction that found no space was done
     };
     struct question {
@@ -63,6 +64,7 @@ private:
         bool was_full = false;  // is_full_, when it was asked
         step at{};
         std::uint64_t term = 0;
+        bool may_have_foreign_places = false;
         // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
         coordination::reply first{};  // the answer that the next step confirms or corrects
         etcd_pages pages{};
@@ -84,6 +86,7 @@ private:
     void take_renewal(question q, const etcd_response& r, const etcd_context& c);
     void take_page(question q, const etcd_response& r, const etcd_context& c);
     void take_look(question q, const etcd_response& r, const etcd_context& c);
+    void take_preceding(question q, const etcd_response& r, const etcd_context& c);
     static coordination::reply proven(const question& q, const etcd_response& r);
     static coordination::reply verified(const question& q, const etcd_response& r);
     static const coordination::change* last_put(const coordination::transaction& t);
@@ -163,6 +166,7 @@ inline bool etcd_questions::take(const etcd_response& r, const etcd_context& c) 
         case step::proving: c.answer(q.number, proven(q, r)); break;
         case step::reading: take_page(std::move(q), r, c); break;
         case step::looking: take_look(std::move(q), r, c); break;
+        case step::preceding: take_preceding(std::move(q), r, c); break;
         case step::verifying: c.answer(q.number, verified(q, r)); break;
     }
     return true;
@@ -234,7 +238,7 @@ inline coordination::reply etcd_questions::proven(const question& q, const etcd_
     return answer;
 }
 
-/// A place of this library is enough for an answer, since the client looks again when that one is gone.
+/// Nobody is before a place that is gone or alone.
 inline void etcd_questions::take_look(question q, const etcd_response& r, const etcd_context& c) {
     if (r.error) return c.answer(q.number, r.error.as_reply());
     const json& reads = member(r.body, "responses");
@@ -242,10 +246,18 @@ inline void etcd_questions::take_look(question q, const etcd_response& r, const 
     if (answer.revision == 0 || !reads.is_array() || reads.size() != 2)
         return c.answer(q.number, {.error = store_errc::no_answer,
                                    .reason = "the response does not fit the request"});
-    if (keys_in(member(reads[0], "response_range")).empty())
+    q.may_have_foreign_places = !is_true(r.body, "succeeded");
+    if (count_in(r.body, 0) == 0 || (count_in(r.body, 1) == 1 && !q.may_have_foreign_places))
         return c.answer(q.number, std::move(answer));
-    answer.keys = keys_in(member(reads[1], "response_range"));
-    if (!answer.keys.empty() || is_true(r.body, "succeeded"))
+    etcd_call text = etcd_call_for(q.asked);
+    send(std::move(q), step::preceding, std::move(text), c);
+}
+
+/// A place of this library is enough for an answer, since the client looks again when that one is gone.
+inline void etcd_questions::take_preceding(question q, const etcd_response& r,
+                                           const etcd_context& c) {
+    coordination::reply answer = r.error ? r.error.as_reply() : etcd_reply_in(q.asked, r.body);
+    if (answer.error != store_errc::none || !answer.keys.empty() || !q.may_have_foreign_places)
         return c.answer(q.number, std::move(answer));
     const coordination::key_range queue = siblings_of(q.asked.keys.key);
     q.pages = etcd_pages(queue, foreign_span_of(queue));

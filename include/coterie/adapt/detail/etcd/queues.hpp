@@ -57,19 +57,16 @@ inline json foreign_span_of(const coordination::key_range& queue) {
     return {{"key", to_base64(folder + '1')}, {"range_end", to_base64(folder + 'g')}};
 }
 
-/// Reads a place and the one of this library before it. The transaction succeeds if no key that could be a place of
-/// etcdctl has a lease, so that a free lock takes one request whatever else is stored below its name.
+/// Counts a place, and all places of this library in its queue. The transaction succeeds if no key that could be a place
+/// of etcdctl has a lease, so that a free lock takes one request whatever else is stored below its name.
 inline etcd_call etcd_look_for(const coordination::request& preceding) {
-    json no_lease = foreign_span_of(siblings_of(preceding.keys.key));
+    const coordination::key_range queue = siblings_of(preceding.keys.key);
+    json no_lease = foreign_span_of(queue);
     no_lease["target"] = "LEASE";
     no_lease["result"] = "EQUAL";
     no_lease["lease"] = "0";
-    const json reads = json::array({{{"request_range", range_of({.key = preceding.keys.key})}},
-                                    {{"request_range", preceding_of(preceding)}}});
-    return {.path = "/v3/kv/txn",
-            .text = text_of({{"compare", json::array({std::move(no_lease)})},
-                             {"success", reads},
-                             {"failure", reads}})};
+    return compare_and_count(json::array({std::move(no_lease)}),
+                             json::array({range_of({.key = preceding.keys.key}), range_of(queue)}));
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -5,14 +5,23 @@
 //
 // A stream is one HTTP request whose body creates any number of watches. Nothing can be added to it later. So a new
 // range gets a stream of its own while there are fewer than `max_watches`. After that, the stream with the fewest
-// ranges is opened again with the new ones. Each watch goes on after the last revision that it has seen, so it misses
+// ranges is opened again with the new ones. Each watch goes on from the last revision that it has seen, so it misses
 // no change.
+//
+// A watch starts at that revision, and not after it; its history skips what it has already. There are two reasons:
+// - Since 3.4.38, 3.5.22 and 3.6.2, etcd reports no progress to a watch whose start it has not reached. On an idle
+//   store, a sound stream would stay silent.
+// - Before 3.4.36 and 3.5.18, a watch that starts at the compacted revision can miss the removals of that revision.
+// The price is that etcd serves such a watch only from its next round of catching up, within 100 ms.
 //
 // When a stream breaks, the server may come back from a backup. Its ranges then forget their changes and fail a poll.
 //
 // A balancer may drop a stream silently, and only a line on the stream itself proves that it is alive. A line is due
 // when an audit (audit.hpp) has found a change, and when etcd reports progress. A stream without it counts as broken.
 // Quiet streams are not reopened on a timer: etcd would scan all revisions since the range's last change each time.
+//
+// Source: progressIfSync and syncWatchers in mvcc/watchable_store.go of etcd 3.6.6, and compact in mvcc/key_index.go
+// of 3.5.15.
 
 #include <algorithm>
 #include <chrono>
@@ -77,6 +86,7 @@ private:
         std::uint64_t stream = 0;                 // 0: it is not open
         std::uint64_t list = 0;                   // in flight; 0: none
         bool is_repeated = false;                 // with a new token
+        bool had_long_line = false;               // which has ended its last stream
         etcd_history history{~std::uint64_t{0}};  // the first poll says where it begins
         std::vector<poll> polls;                  // in order of `until`
         std::optional<reply> failure;             // for the next poll, since none was waiting
@@ -98,6 +108,7 @@ private:
             ranges;               // by etcd's watch_id; those that have left keep their position
         std::size_t members = 0;  // that have not left
         std::size_t created = 0;  // etcd confirms them in order
+        std::uint64_t lines = 0;
         steady_time created_until = steady_time::max();
         steady_time line_until = steady_time::max();  // The next line is due by then.
     };
@@ -107,6 +118,8 @@ private:
     };
     struct audit {
         std::uint64_t number = 0;
+        std::uint64_t stream = 0;  // which all ranges share
+        std::uint64_t lines = 0;   // of that stream, when the audit began
         std::vector<audited_range> ranges;
     };
     struct range_order {
@@ -229,13 +242,15 @@ inline void etcd_watches::open_stream(const std::vector<watch*>& group, const et
     stream s{.server = group.front()->server, .ranges = {}, .members = group.size()};
     s.line_until = saturating_add(c.now, max_silence);
     etcd_call text{.path = "/v3/watch", .text = {}};
-    for (const watch* w : group) {
+    for (watch* w : group) {
         json range = span_of(w->keys);
         range["watch_id"] = std::to_string(s.ranges.size());
         range["fragment"] =
             true;  // or a watch that catches up gets up to 1,000 revisions in one line
         if (is_etcd_queue(w->keys)) range["prev_kv"] = true;
-        text.text += watch_of(std::move(range), w->history.seen()) + '\n';
+        // A revision that was too long for a line must not come again. To etcd, the start 0 means "from now on".
+        const bool skips_seen = std::exchange(w->had_long_line, false) || w->history.seen() == 0;
+        text.text += watch_of(std::move(range), w->history.seen() + (skips_seen ? 1 : 0)) + '\n';
         s.ranges.push_back(w->keys);
     }
     if (is_padding_ && group.size() > 1) text.text.append(padding, ' ');
@@ -268,6 +283,7 @@ inline void etcd_watches::take(const etcd_response& r, const etcd_context& c) {
 inline void etcd_watches::take_line(std::uint64_t number, const json& result,
                                     const etcd_context& c) {
     stream& s = streams_[number];
+    ++s.lines;
     s.line_until = saturating_add(c.now, max_silence);
     // A refusal to create a watch does not have its id.
     const bool is_created = is_true(result, "created");
@@ -312,6 +328,7 @@ inline void etcd_watches::take_end(watch& w, const etcd_error& error, const etcd
             leave(*other, c);
         }
     } else if (error.cause == etcd_cause::compacted || error.cause == etcd_cause::too_long) {
+        w.had_long_line = error.cause == etcd_cause::too_long;
         leave(w, c);
         list(w);
     } else {
@@ -418,27 +435,33 @@ inline void etcd_watches::take_probe(const std::string& server, const probe& ask
     send_audit(server, c);
 }
 
-/// A server has one audit in flight.
+/// A server has one audit in flight. It covers one stream, since it does not tell which of its ranges has changed.
 inline void etcd_watches::send_audit(const std::string& server, const etcd_context& c) {
     if (audits_.contains(server)) return;
-    std::vector<audited_range> ranges;
+    audit next;
     for (auto& [keys, w] : watches_) {
-        if (ranges.size() == max_audited_ranges) break;
-        if (w.server == server && w.audits.take_due() && w.stream != 0)
-            ranges.push_back(
-                {.keys = keys, .seen = w.history.seen(), .key_count = w.history.key_count()});
+        if (next.ranges.size() == max_audited_ranges) break;
+        if (w.server != server || (next.stream != 0 && w.stream != next.stream)) continue;
+        if (!w.audits.take_due() || w.stream == 0) continue;
+        next.stream = w.stream;
+        next.ranges.push_back(
+            {.keys = keys, .seen = w.history.seen(), .key_count = w.history.key_count()});
     }
-    if (ranges.empty()) return;
-    const std::uint64_t number =
-        c.calls.begin(server, audit_request(ranges), etcd_calls::kind::plain, c);
-    audits_[server] = {.number = number, .ranges = std::move(ranges)};
+    if (next.ranges.empty()) return;
+    next.number = c.calls.begin(server, audit_request(next.ranges), etcd_calls::kind::plain, c);
+    next.lines = streams_[next.stream].lines;
+    audits_[server] = std::move(next);
 }
 
 /// A failed audit fails no poll: the client would read the whole range again, from a server that is slow already.
 inline void etcd_watches::take_audit(const std::string& server, audit& asked,
                                      const etcd_response& r, const etcd_context& c) {
     const std::uint64_t revision = number_in(member(r.body, "header"), "revision");
-    read_audit(r.body, asked.ranges);
+    const bool has_changed = !r.error && read_audit(r.body, asked.ranges);
+    const auto s = streams_.find(asked.stream);
+    if (has_changed && s != streams_.end() && s->second.lines == asked.lines)
+        s->second.line_until =
+            std::min(s->second.line_until, saturating_add(c.now, c.options.patience));
     for (const audited_range& range : asked.ranges) {
         const auto at = watches_.find(range.keys);
         if (at == watches_.end() || at->second.server != server) continue;
@@ -449,11 +472,10 @@ inline void etcd_watches::take_audit(const std::string& server, audit& asked,
             if (r.error.cause == etcd_cause::compacted) leave(w, c);
             continue;
         }
-        w.audits.succeed(revision, range.key_count.value_or(0), c.now);
-        if (w.stream == 0 || w.history.seen() != range.seen) continue;
-        w.history.set_key_count(range.key_count);
-        steady_time& until = streams_[w.stream].line_until;
-        if (range.has_changed) until = std::min(until, saturating_add(c.now, c.options.patience));
+        // The line that is due may be about another range, so a change is audited again.
+        w.audits.succeed(has_changed ? 0 : revision, range.key_count.value_or(0), c.now);
+        if (w.stream != 0 && w.history.seen() == range.seen)
+            w.history.set_key_count(range.key_count);
     }
     send_audit(server, c);
 }
