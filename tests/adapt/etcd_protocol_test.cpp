@@ -396,13 +396,18 @@ TEST_CASE("A stream must deliver the change that an audit has found") {
     x.pass(15s);
     x.tell(x.sent_one("/v3/kv/range"), done);
     x.tell(x.sent_one("/v3/kv/txn"), counted(!has_put, 2, count));
-    CHECK(x.answer_to(1) == reply{.revision = 4});
+    CHECK(x.answer_to(1) == reply{.revision = 4, .may_lag = true});
     x.poll(2, 4);
     if (is_alive) x.tell_change(watch, 5);
     x.pass(2s);
     const bool is_broken = has_changed && !is_alive;
     CHECK(x.protocol.status().watches == (is_broken ? 0 : 1));
     if (is_broken) CHECK(x.answer_to(2).error == store_errc::no_answer);
+    if (has_changed || is_alive) return;
+    // The audit has shown that nothing lags, so a watch that still awaits a removal may report a restore.
+    x.pass(13s);
+    x.tell(x.sent_one("/v3/kv/range"), done);
+    CHECK(x.answer_to(2) == reply{.revision = 4});
 }
 
 TEST_CASE("An audit reads an old revision once after each change, and gets over its compaction") {

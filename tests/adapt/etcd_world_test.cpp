@@ -127,6 +127,7 @@ std::uint64_t check_watcher(etcd_world& b) {
         if (e.what == coordination::client_event::released) continue;
         const bool is_list = e.what == coordination::client_event::listed;
         REQUIRE((is_list || e.what == coordination::client_event::changed));
+        REQUIRE_FALSE(e.is_restored);
         REQUIRE(e.revision >= seen);
         auto expected = is_list ? server.keys_at(e.revision) : server.changes();
         std::erase_if(expected, [&](const auto& k) {

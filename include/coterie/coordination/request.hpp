@@ -140,6 +140,8 @@ struct reply {
     // NOLINTEND(readability-redundant-member-init)
     /// Whether the store may be beyond `revision`, which is then only that of the keys. The codec leaves it out.
     bool is_lower_bound = false;
+    /// Of a poll without keys: whether earlier changes may still be on their way. The codec leaves it out.
+    bool may_lag = false;
 
     friend bool operator==(const reply&, const reply&) = default;
 };

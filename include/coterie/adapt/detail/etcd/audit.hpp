@@ -38,6 +38,8 @@ public:
     }
     /// Returns whether to begin an audit.
     [[nodiscard]] bool take_due() noexcept { return std::exchange(is_due_, false); }
+    /// Returns whether the last audit has found no change.
+    [[nodiscard]] bool has_passed() const noexcept { return audited_ != 0; }
 
     /// Spaces the audits so that etcd reads at most 1,000 keys a second for them.
     void succeed(std::uint64_t revision, std::uint64_t key_count, steady_time now) noexcept {

@@ -428,7 +428,9 @@ inline void etcd_watches::take_probe(const std::string& server, const probe& ask
             answer_polls(w, c, [&](const poll& p) -> std::optional<reply> {
                 if (p.until > c.now) return std::nullopt;
                 w.audits.consider(revision, w.history.seen(), c.now);
-                return reply{.revision = std::max(w.history.seen(), p.after)};
+                // Until an audit has passed, a lagging member or a dead stream may hold changes back.
+                return reply{.revision = std::max(w.history.seen(), p.after),
+                             .may_lag = revision > w.history.seen() && !w.audits.has_passed()};
             });
         }
     }
