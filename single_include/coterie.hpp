@@ -61098,6 +61098,8 @@ struct reply {
 
     bool is_lower_bound = false;
 
+    bool may_lag = false;
+
     friend bool operator==(const reply&, const reply&) = default;
 };
 
@@ -62671,7 +62673,8 @@ private:
             else
                 known_.erase(k.key);
         }
-        if (!missing_.empty() && (a.keys.empty() || seen_ >= checked_)) {
+        const bool has_no_more = a.keys.empty() && !a.may_lag;
+        if (!missing_.empty() && (has_no_more || seen_ >= checked_)) {
             wants_all_ = is_restored_ = true;
             return list(c);
         }
