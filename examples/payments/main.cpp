@@ -6,6 +6,7 @@
 //   curl -H 'Idempotency-Key: order-17' -d '25 EUR' http://127.0.0.1:8080/payments
 
 #include <stdio.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -13,6 +14,7 @@
 #include <fstream>
 #include <ios>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 
@@ -26,6 +28,8 @@
 
 #include "common/help.hpp"
 #include "common/program.hpp"
+#include "common/text_input.hpp"
+#include "payments/keys.hpp"
 
 namespace {
 
@@ -65,11 +69,36 @@ int http_status(adapt::sqlite_call_errc code) {
     }
 }
 
-void handle(adapt::sqlite_idempotency_table<std::string>& calls, const std::string& ledger,
-            const httplib::Request& request, httplib::Response& response) try {
-    const std::string key = request.get_header_value("Idempotency-Key");
-    const auto receipt = calls.run(key, request.body, [&](adapt::call_claim claim) {
-        return book(ledger, key, request.body, claim);
+// Returns the Idempotency-Key as it was sent, or "" if the request has none or has different ones.
+std::string sent_key(const httplib::Request& request) {
+    // Older versions of cpp-httplib decode "%00" in a header, and get_header_value() would end the key there.
+    const auto [first, last] = request.headers.equal_range("Idempotency-Key");
+    for (auto header = first; header != last; ++header)
+        if (header->second != first->second) return "";
+    return first == last ? "" : first->second;
+}
+
+void refuse(httplib::Response& response, int status, const char* expected) {
+    response.status = status;
+    response.set_content(fmt::format("expected {}\n", expected), "text/plain");
+}
+
+void handle(adapt::sqlite_idempotency_table<std::string>& calls, const payments::keys& keys,
+            const std::string& ledger, const httplib::Request& request,
+            httplib::Response& response) try {
+    // Only the body is booked, and compared with that of a retry. So no part of a payment may be anywhere else.
+    // cpp-httplib moves the fields of a multipart form out of the body.
+    if (examples::lower_case(request.get_header_value("Content-Type")).starts_with("multipart/"))
+        return refuse(response, 415, "the payment as the whole body, and no multipart form");
+    if (request.target.contains('?'))
+        return refuse(response, 400, "the payment in the body, and no query string");
+    if (request.body.empty()) return refuse(response, 400, "a payment in the body");
+    const std::optional<std::string> key = keys.find(sent_key(request));
+    if (!key.has_value())
+        return refuse(response, 400, "one Idempotency-Key, as order-17 or \"order-17\"");
+
+    const auto receipt = calls.run(*key, request.body, [&](adapt::call_claim claim) {
+        return book(ledger, *key, request.body, claim);
     });
     response.status = receipt.has_value() ? 201 : http_status(receipt.error().code);
     response.set_content(receipt.has_value() ? *receipt : describe(receipt.error().code),
@@ -87,7 +116,9 @@ int run(int argc, char** argv) {
         {.summary = "Runs an HTTP service that uses idempotency keys to book each payment once.",
          .details =
              "A retry with the same Idempotency-Key header gets the stored response, also after a "
-             "crash of the server. The example leaves the server running in the background.",
+             "crash of the server. The key may be in quotes. The payment is the body of the "
+             "request: a multipart form or a query string is refused.\n"
+             "The example leaves the server running in the background.",
          .example =
              "payments --folder payments.data --port 8080 &\n"
              "sleep 1\n"
@@ -108,9 +139,18 @@ int run(int argc, char** argv) {
     auto calls = adapt::sqlite_idempotency_table<std::string>::open(folder + "/calls.sqlite");
     if (!calls.has_value()) return examples::report_error("payments", to_string(calls.error()), 1);
 
+    const payments::keys keys(ledger);
+
     httplib::Server server;
+    // The default is SO_REUSEPORT, which lets a second server share the port and book a retry again.
+    // SO_REUSEADDR only lets a restart bind while old connections linger.
+    server.set_socket_options([](auto socket) {
+        const int yes = 1;
+        // NOLINTNEXTLINE(misc-include-cleaner): <sys/socket.h> has these
+        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
+    });
     server.Post("/payments", [&](const httplib::Request& request, httplib::Response& response) {
-        handle(*calls, ledger, request, response);
+        handle(*calls, keys, ledger, request, response);
     });
 
     if (port == 0) {
@@ -118,7 +158,10 @@ int run(int argc, char** argv) {
     } else if (!server.bind_to_port("127.0.0.1", port)) {
         port = -1;
     }
-    if (port < 0) return examples::report_error("payments", "cannot listen on that port", 1);
+    if (port < 0)
+        return examples::report_error(
+            "payments",
+            "cannot listen on that port; stop the program that has it, or pass another --port", 1);
     fmt::print("listening on http://127.0.0.1:{}/payments\n", port);
     std::fflush(stdout);
     return server.listen_after_bind() ? 0 : 1;

@@ -22,6 +22,7 @@
 
 #include <httplib.h>
 #include <signal.h>
+#include <sys/socket.h>
 #include <asio/use_future.hpp>
 
 #include <coterie/adapt/host_thread.hpp>
@@ -98,6 +99,14 @@ void add_routes(httplib::Server& server, adapt::asio_handle<shared_counter> shar
     });
 }
 
+// The default of cpp-httplib is SO_REUSEPORT, which lets a second server share the
+// port. SO_REUSEADDR only lets a restart bind while old connections linger.
+void keep_port_exclusive(int socket) {
+    const int yes = 1;
+    // NOLINTNEXTLINE(misc-include-cleaner): <sys/socket.h> has these
+    setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
+}
+
 // Returns 0 if the text is no port.
 std::uint16_t parse_port(const std::string& text) {
     std::uint16_t port = 0;
@@ -147,9 +156,11 @@ int main(int argc, char** argv) try {
     node.start();
 
     httplib::Server server;
+    server.set_socket_options(keep_port_exclusive);
     add_routes(server, *shared);
     if (!server.bind_to_port("127.0.0.1", http_port)) {
-        return fail("cannot listen on port " + std::to_string(http_port));
+        return fail("cannot listen on port " + std::to_string(http_port) +
+                    "; another program may have it");
     }
     std::thread listener([&server] { server.listen_after_bind(); });
 

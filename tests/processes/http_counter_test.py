@@ -285,8 +285,19 @@ class HttpCounter(unittest.TestCase):
 
     def test_refuses_a_bad_amount(self) -> None:
         self.cluster.start("a")
-        for amount in ("", "x", "-1", "1.5", "9" * 30):
+        for amount in ("", "x", "-1", "1.5", "9" * 30, "?amount=5", "5%00"):
             self.assertEqual(self.cluster.request("a", "POST", f"/add/{amount}")[0], 404, amount)
+
+    def test_refuses_a_port_that_another_node_has(self) -> None:
+        self.cluster.start("a")
+        port = str(self.cluster.http_ports["a"])
+        with subprocess.Popen([str(COUNTER), "b", port, "127.0.0.1:0"], cwd=self.cluster.folder, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as second:
+            assert second.stdout is not None
+            said = second.stdout.readline()
+            second.terminate()
+        self.assertIn(f"cannot listen on port {port}", said)
+        self.assertEqual(second.returncode, 1)
 
     def test_refuses_a_bad_port(self) -> None:
         for port in ("", "0", "80x", "-1", "65536"):

@@ -3,6 +3,7 @@
 
 import collections
 import concurrent.futures
+import contextlib
 import http.client
 import itertools
 import pathlib
@@ -10,6 +11,7 @@ import re
 import resource
 import signal
 import subprocess
+import tarfile
 import tempfile
 import threading
 import time
@@ -19,6 +21,7 @@ import nodes
 from kv_server import wait_until
 
 PROGRAM = nodes.PROGRAMS.parents[1] / "examples/bin/payments"
+FOLDER_OF_0_3_0 = nodes.ROOT / "tests/data/releases/2a987345/payments.tar.xz"
 
 
 class Payments(unittest.TestCase):
@@ -28,12 +31,12 @@ class Payments(unittest.TestCase):
         self.port = None
         self.addCleanup(self.kill)
 
-    def start(self, most_file_bytes=None):
+    def start(self, most_file_bytes=None, port=0):
         def limit_files():
             signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
             resource.setrlimit(resource.RLIMIT_FSIZE, (most_file_bytes, most_file_bytes))
 
-        self.process = subprocess.Popen([PROGRAM, "--folder", self.folder, "--port", "0"], text=True,
+        self.process = subprocess.Popen([PROGRAM, "--folder", self.folder, "--port", str(port)], text=True,
                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE if most_file_bytes else None,
                                         preexec_fn=limit_files if most_file_bytes else None, env=nodes.ENVIRONMENT)
         self.port = int(re.search(r":(\d+)/", self.process.stdout.readline())[1])
@@ -56,6 +59,16 @@ class Payments(unittest.TestCase):
             return response.status, response.read().decode()
         finally:
             connection.close()
+
+    def send(self, body, *headers, path="/payments"):
+        """Sends each header line as it is."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=nodes.PATIENCE)) as client:
+            client.putrequest("POST", path)
+            for header in (*headers, f"Content-Length: {len(body)}"):
+                client.putheader(*header.split(": ", 1))
+            client.endheaders(body.encode())
+            response = client.getresponse()
+            return response.status, response.read().decode()
 
     def pay(self, key):
         """Retries until there is a receipt."""
@@ -83,6 +96,82 @@ class Payments(unittest.TestCase):
         self.assertEqual(self.post("order-17", "99 EUR")[0], 422)
         self.assertEqual(self.post(None, "25 EUR")[0], 400)
         self.assertEqual(self.ledger(), [first[1]])
+
+    def test_a_second_server_cannot_take_the_port(self):
+        self.start()
+        with subprocess.Popen([PROGRAM, "--folder", self.folder / "second", "--port", str(self.port)], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as second:
+            listening = second.stdout.readline()
+            second.terminate()
+            self.assertEqual((listening, second.wait()), ("", 1))
+            self.assertIn("cannot listen on that port", second.stderr.read())
+
+    def test_a_restart_takes_the_port_while_a_connection_lingers(self):
+        port = nodes.reserve_port()
+        self.start(port=port)
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=nodes.PATIENCE)) as client:
+            client.request("POST", "/payments", "25 EUR", {"Idempotency-Key": "a"})
+            receipt = client.getresponse().read().decode()
+            self.kill()
+        self.start(port=port)
+        self.assertEqual(self.post("a", "25 EUR"), (201, receipt))
+
+    def test_a_payment_outside_the_body_is_refused(self):
+        self.start()
+        key = "Idempotency-Key: a"
+        form = '--b\r\nContent-Disposition: form-data; name="amount"\r\n\r\n25\r\n--b--\r\n'
+        for kind in ("multipart/form-data", "Multipart/Form-Data", "multipart/mixed"):
+            self.assertEqual(self.send(form, key, f"Content-Type: {kind}; boundary=b")[0], 415)
+        for body, path in (("", "/payments"), ("", "/payments?amount=25"), ("EUR", "/payments?amount=25")):
+            self.assertEqual(self.send(body, key, path=path)[0], 400)
+        self.assertEqual(self.ledger(), [])
+        encoded = "Content-Type: application/x-www-form-urlencoded"
+        self.assertEqual(self.send("amount=25&to=a%20b", key, encoded), (201, '1 "a" "amount=25&to=a%20b"\n'))
+        self.assertEqual(self.send("amount=99&to=a%20b", key, encoded)[0], 422)
+
+    def test_a_key_is_the_same_with_and_without_quotes(self):
+        spellings = [("a", '"a"'), ('"b"', "b"), (r'"c\"d\\e"', r'c"d\e'), ("f, g;h", '"f, g;h"'), ("i%3D", '"i%3D"'),
+                     (r'"\"a\""', r'"\"a\""')]
+        self.start()
+        receipts = [self.post(first, "25 EUR") for first, _ in spellings]
+        for _ in ("before a restart", "after it"):
+            for (_, second), receipt in zip(spellings, receipts):
+                self.assertEqual(self.post(second, "25 EUR"), receipt)
+                self.assertEqual(self.post(second, "99 EUR")[0], 422)
+            self.kill()
+            self.start()
+        self.assertEqual(self.ledger(), [text for _, text in receipts])
+
+    def test_a_malformed_key_is_refused(self):
+        self.start()
+        for key in ('"', '""', '"a', r'"a\"', r'"a\n"', '"a"b', '"a", "b"', '"a";b=1', '"é"', '"a\tb"', "a" * 1025):
+            self.assertEqual(self.post(key, "25 EUR")[0], 400, key)
+        self.assertEqual(self.send("25 EUR", "Idempotency-Key: a", "Idempotency-Key: b")[0], 400)
+        self.assertEqual(self.ledger(), [])
+        self.assertEqual(self.send("25 EUR", "Idempotency-Key: a", "idempotency-key: a"), (201, '1 "a" "25 EUR"\n'))
+
+    def test_an_encoded_zero_byte_does_not_end_a_key(self):
+        """A cpp-httplib that decodes headers refuses these keys, and a newer one books both."""
+        self.start()
+        statuses = [self.post(key, "25 EUR")[0] for key in ("a%00b", "a%00c")]
+        self.assertIn((statuses, len(self.ledger())), [([400, 400], 0), ([201, 201], 2)])
+
+    def test_no_payment_of_0_3_0_is_booked_again(self):
+        with tarfile.open(FOLDER_OF_0_3_0) as archive:
+            for entry in archive:
+                (self.folder / entry.name).write_bytes(archive.extractfile(entry).read())
+        booked = self.ledger()
+        # For each line of that ledger: the key as it was sent, any other spelling of it, and the payment.
+        sent = [(['"quoted"', "quoted"], "1 EUR"), (["bare", '"bare"'], "2 EUR"), (['"both"'], "3 EUR"),
+                (["both"], "4 EUR"), ([r'"a\"b\\c"', r'a"b\c'], "5 EUR"), (['"open'], "6 EUR"),
+                (['"interrupted"', "interrupted"], "7 EUR")]
+        self.start()
+        for (spellings, payment), receipt in zip(sent, booked, strict=True):
+            for key in spellings:
+                with self.subTest(key):
+                    self.assertEqual(self.post(key, payment), (201, receipt))
+                    self.assertEqual(self.post(key, "99 EUR")[0], 422)
+        self.assertEqual(self.ledger(), booked)
 
     def test_each_payment_is_booked_once_while_the_server_is_killed(self):
         receipts = collections.defaultdict(list)
