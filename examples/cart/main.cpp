@@ -36,7 +36,8 @@ int run(int argc, char** argv) {
         app, {.summary = "Replays concurrent edits to a replicated shopping cart, and shows which "
                          "updates are lost.",
               .details = "It compares three designs: an LWW-Register (last writer wins), siblings "
-                         "under vector clocks, and a CRDT (an OR-Map of PN-Counters).",
+                         "under vector clocks, and a CRDT (an OR-Map of PN-Counters).\n"
+                         "A script may have up to 32 MiB.",
               .example = "cart --example | cart"});
     std::string path = "-";
     bool wants_example = false;
@@ -50,7 +51,8 @@ int run(int argc, char** argv) {
         fmt::print("{}", examples::example_cart_script);
         return 0;
     }
-    return play(path == "-" ? "standard input" : path, examples::read_text(path));
+    return play(path == "-" ? "standard input" : path,
+                examples::read_text(path, examples::most_script_bytes));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <cstdio>
 #include <exception>
+#include <new>
 #include <optional>
 #include <string_view>
 
@@ -37,6 +38,8 @@ inline int run_program(const char* name, int (*run)(int, char**), int argc, char
         return run(argc, argv);
     } catch (const text_error& error) {
         return report_error(name, error.what());
+    } catch (const std::bad_alloc&) {
+        return report_error(name, "out of memory; use a smaller input, or allow more memory", 1);
     } catch (const std::exception& error) {
         return report_error(name, error.what(), 1);
     }

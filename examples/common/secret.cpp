@@ -43,6 +43,8 @@ std::string decode_secret(std::string bytes) {
     return text;
 }
 
+constexpr std::size_t most_secret_bytes = 1 << 20;
+
 constexpr const char* allow_readable = "COTERIE_ALLOW_READABLE_SECRETS";
 
 /// Returns whether all users can read a file, and the operator has not accepted that. It takes a variable and no
@@ -62,8 +64,11 @@ bool is_exposed(const std::string& path) {
 std::expected<std::string, std::string> read_secret(const std::string& option,
                                                     const std::string& path) {
     const std::string name = option + ' ' + path;
-    std::optional<std::string> text = read_file(path);
+    std::optional<std::string> text = read_file(path, most_secret_bytes + 1);
     if (!text.has_value()) return std::unexpected(name + ": expected a file that can be read");
+    if (text->size() > most_secret_bytes)
+        return std::unexpected(
+            name + ": larger than the limit of 1 MiB; expected a file with only the secret");
     try {
         text = decode_secret(*std::move(text));
     } catch (const text_error& error) {

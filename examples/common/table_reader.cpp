@@ -10,6 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "common/json_object.hpp"
 #include "common/table_row.hpp"
 #include "common/text_input.hpp"
@@ -60,6 +62,15 @@ std::optional<table_row> table_reader::next() {
     return std::nullopt;
 }
 
+std::optional<std::string_view> table_reader::peek_line(std::size_t ahead) {
+    for (std::size_t start = 0; byte_at(start) != EOF; --ahead) {
+        const std::size_t end = std::min(unread().find('\n', start), unread().size());
+        if (ahead == 0) return unread().substr(start, end - start);
+        start = end + 1;
+    }
+    return std::nullopt;
+}
+
 /// Appends lines to the buffer, which invalidates views of it. Returns false at the end of the input.
 bool table_reader::read_more() {
     const std::string lines = more_lines_ ? more_lines_() : std::string();
@@ -67,6 +78,12 @@ bool table_reader::read_more() {
         more_lines_ = nullptr;
         return false;
     }
+    if (unread().size() > most_line_bytes || last_line_ + 1 >= line_ + most_row_lines)
+        throw text_error(
+            fmt::format("line {}: the row is longer than the limit of {} lines or {} MiB; close "
+                        "its quote or bracket",
+                        line_, most_row_lines, most_line_bytes >> 20));
+    last_line_ += static_cast<std::size_t>(std::ranges::count(lines, '\n'));
     buffer_.erase(0, std::exchange(position_, 0));
     buffer_ += lines;
     return true;

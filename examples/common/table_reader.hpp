@@ -14,6 +14,9 @@
 
 namespace examples {
 
+/// The most lines of one row of a stream. A quoted cell and a JSON object may span lines.
+inline constexpr std::size_t most_row_lines = 1'000'000;
+
 /// Until set_separator() is called, a row is a JSON object, or else a line, which is the row's only cell.
 class table_reader {
 public:
@@ -27,7 +30,12 @@ public:
 
     /// Returns the next row, or nothing at the end. It skips empty lines and Excel's "sep=;".
     /// Invalid JSON inside an array is the last row, since the start of the next object is unknown.
+    /// Throws: text_error if a row of `more_lines` does not end within most_row_lines and most_line_bytes.
     [[nodiscard]] std::optional<table_row> next();
+
+    /// Returns an unread line without taking it, or nothing beyond the end. `ahead` counts from 0. It waits for the
+    /// line if need be. The view is valid until the next call.
+    [[nodiscard]] std::optional<std::string_view> peek_line(std::size_t ahead);
 
 private:
     bool read_more();
@@ -45,8 +53,9 @@ private:
 
     std::function<std::string()> more_lines_;  // is empty after the end of the input
     std::string buffer_;
-    std::size_t position_ = 0;  // of the first unread byte in the buffer
-    std::size_t line_ = 1;      // of that byte
+    std::size_t position_ = 0;   // of the first unread byte in the buffer
+    std::size_t line_ = 1;       // of that byte
+    std::size_t last_line_ = 0;  // the number of lines that more_lines_ has ended
     table_dialect dialect_;
     bool is_delimited_ = false;
     bool is_in_array_ = false;

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: BSL-1.0
 #include "common/text_input.hpp"
 
+#include <stdio.h>
+
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstddef>
 #include <cstdio>
-#include <istream>
-#include <iterator>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/detail/utf8.hpp>
 
@@ -98,6 +101,69 @@ std::string from_windows_1252(std::string_view bytes) {
     return text;
 }
 
+[[noreturn]] void refuse_unreadable(int error) {
+    throw text_error("cannot be read: " + std::generic_category().message(error));
+}
+
+/// Collects the bytes of a file within the limits. Each function throws a text_error beyond them.
+class bounded_reader {
+public:
+    bounded_reader(std::FILE* file, std::size_t most_bytes)
+        : file_(file), most_bytes_(most_bytes) {}
+
+    /// Reads up to the next "\n", and waits for no byte after it.
+    void read_line() {
+        std::string block;
+        for (int c = 0; c != '\n' && (c = getc_unlocked(file_)) != EOF;) {
+            block.push_back(static_cast<char>(c));
+            if (block.size() == block_size) add(std::exchange(block, {}));
+        }
+        add(std::move(block));
+    }
+
+    void read_rest() {
+        while (std::feof(file_) == 0) {
+            std::string block(block_size, '\0');
+            block.resize(std::fread(block.data(), 1, block.size(), file_));
+            add(std::move(block));
+        }
+    }
+
+    /// Returns all bytes that were read.
+    [[nodiscard]] std::string& bytes() {
+        joined_.reserve(size_);
+        for (const std::string& block : std::exchange(blocks_, {})) joined_ += block;
+        return joined_;
+    }
+
+private:
+    static constexpr std::size_t block_size = 1 << 16;
+
+    void add(std::string block) {
+        if (std::ferror(file_) != 0) refuse_unreadable(errno);
+        size_ += block.size();
+        if (size_ > most_bytes_)
+            throw text_error("larger than the limit of " + std::to_string(most_bytes_ >> 20) +
+                             " MiB; check that it is the right input");
+        const std::size_t line_end = std::min({block.find('\n'), block.find('\r'), block.size()});
+        line_size_ += line_end;
+        if (line_size_ > most_line_bytes)
+            throw text_error(
+                "a line is longer than the limit of " + std::to_string(most_line_bytes >> 20) +
+                " MiB; check that it is the right input, or put each record on its own line");
+        if (line_end < block.size()) line_size_ = block.size() - block.find_last_of("\r\n") - 1;
+        blocks_.push_back(std::move(block));
+    }
+
+    std::FILE* file_;
+    std::size_t most_bytes_;
+    std::size_t size_ = 0;
+    std::size_t line_size_ = 0;  // of the last line so far
+    // One growing string would need up to three times the limit before the input is refused.
+    std::vector<std::string> blocks_;
+    std::string joined_;
+};
+
 }  // namespace
 
 std::string decode_text(std::string bytes) {
@@ -123,35 +189,25 @@ std::string decode_text(std::string bytes) {
     return text;
 }
 
-std::string read_text(const std::string& path) {
+std::string read_text(const std::string& path, std::size_t most_bytes) try {
     const bool is_stdin = path == "-";
-    const std::string name = is_stdin ? "standard input" : path;
-    std::FILE* const file = is_stdin ? stdin : std::fopen(path.c_str(), "rbe");
-    int error = file == nullptr ? errno : 0;
-    std::string bytes;
-    if (file != nullptr) {
-        std::array<char, 1 << 16> block{};
-        while (std::feof(file) == 0 && std::ferror(file) == 0)
-            bytes.append(block.data(), std::fread(block.data(), 1, block.size(), file));
-        if (std::ferror(file) != 0) error = errno;
-        if (!is_stdin) std::fclose(file);
-    }
-    if (error != 0)
-        throw text_error(name + ": cannot be read: " + std::generic_category().message(error));
-    try {
-        return decode_text(std::move(bytes));
-    } catch (const text_error& why) {
-        throw text_error(name + ": " + why.what());
-    }
+    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(
+        is_stdin ? nullptr : std::fopen(path.c_str(), "rbe"), std::fclose);
+    if (!is_stdin && opened == nullptr) refuse_unreadable(errno);
+    bounded_reader reader(is_stdin ? stdin : opened.get(), most_bytes);
+    reader.read_rest();
+    return decode_text(std::move(reader.bytes()));
+} catch (const text_error& why) {
+    throw text_error((path == "-" ? "standard input" : path) + ": " + why.what());
 }
 
-std::string read_text_lines(std::istream& in) {
-    std::string bytes;
-    if (!std::getline(in, bytes)) return {};
-    if (!in.eof()) bytes += '\n';
-    if (bytes.contains('\0') || bytes.starts_with(utf16le_bom) || bytes.starts_with(utf16be_bom))
-        bytes.append(std::istreambuf_iterator<char>(in), {});
-    return decode_text(std::move(bytes));
+std::string read_input_lines() {
+    bounded_reader reader(stdin, most_text_bytes);
+    reader.read_line();
+    const std::string& line = reader.bytes();
+    if (line.contains('\0') || line.starts_with(utf16le_bom) || line.starts_with(utf16be_bom))
+        reader.read_rest();
+    return decode_text(std::move(reader.bytes()));
 }
 
 std::string_view trimmed(std::string_view text) {

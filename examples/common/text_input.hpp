@@ -3,7 +3,7 @@
 
 // Reads text as editors, shells and spreadsheets save it, and makes a user's text safe to print.
 
-#include <istream>
+#include <cstddef>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -15,6 +15,16 @@ struct text_error : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
+// The limits on input refuse a wrong file or an endless stream before it fills the memory. The --help of the tools and
+// docs/examples.md state them.
+
+/// The most bytes of a text that is read as a whole. Parsing it takes about ten times as much memory.
+inline constexpr std::size_t most_text_bytes = std::size_t{512} << 20;
+/// The most bytes of a line. A whole JSON document is often one line.
+inline constexpr std::size_t most_line_bytes = std::size_t{128} << 20;
+/// The most bytes of a script of `cart` or `partition`.
+inline constexpr std::size_t most_script_bytes = std::size_t{32} << 20;
+
 /// Converts the bytes of a text file to UTF-8 with "\n" at the end of each line.
 ///
 /// It reads UTF-8, and UTF-16 in both byte orders with or without a byte order mark (BOM). Text that has no UTF-8
@@ -24,12 +34,14 @@ struct text_error : std::runtime_error {
 [[nodiscard]] std::string decode_text(std::string bytes);
 
 /// Reads a file, or standard input for "-", through decode_text().
-/// Throws: text_error with the path and the reason: "a.txt: cannot be read: Is a directory".
-[[nodiscard]] std::string read_text(const std::string& path);
+/// Throws: text_error with the path and the reason: "a.txt: cannot be read: Is a directory". It stops reading as soon as
+/// the text exceeds `most_bytes`, or a line exceeds most_line_bytes.
+[[nodiscard]] std::string read_text(const std::string& path,
+                                    std::size_t most_bytes = most_text_bytes);
 
-/// Returns the next lines of a stream, decoded as by decode_text(), or "" at its end. It returns a line as soon as that
-/// has arrived; only UTF-16 is read to its end first. Throws: text_error.
-[[nodiscard]] std::string read_text_lines(std::istream& in);
+/// Returns the next lines of standard input, decoded as by decode_text(), or "" at its end. It returns a line as soon as
+/// that has arrived; only UTF-16 is read to its end first. Throws: text_error, as read_text() does.
+[[nodiscard]] std::string read_input_lines();
 
 /// Removes spaces, tabs and no-break spaces at both ends.
 [[nodiscard]] std::string_view trimmed(std::string_view text);

@@ -44,7 +44,7 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
         ->default_str("$COORDINATE_RAFT");
     add("--user", into.user, "NAME", "user name, or NAME:PASSWORD")
         ->default_str("none, or $ETCDCTL_USER for etcd");
-    add("--password", into.password_file, "FILE", "file with the password of --user")
+    add("--password", into.password_file, "FILE", "file of up to 1 MiB with the password of --user")
         ->default_str("none, or the password in $ETCDCTL_PASSWORD for etcd");
     add("--cacert", into.cacert_file, "FILE",
         "PEM file of the CA that signed the certificates of etcd or kv")

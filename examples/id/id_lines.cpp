@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <istream>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,8 +13,10 @@
 #include <vector>
 
 #include "common/pandas_labels.hpp"
+#include "common/table_reader.hpp"
 #include "common/table_row.hpp"
 #include "common/text_input.hpp"
+#include "id/title.hpp"
 
 namespace id_tool {
 
@@ -118,6 +120,56 @@ bool may_be_bad_id(const std::string& name) {
            });
 }
 
+/// A line outside a table, read as a header would be.
+struct possible_header {
+    examples::table_row names;
+    char separator = examples::no_separator;
+    bool has_labels = false;  ///< whether it may have the column labels of pandas
+    bool is_one_name = false;
+    bool is_header = false;
+};
+
+/// `items` are those of ids_in(). Requires: there is one at least.
+possible_header read_as_header(std::string_view line, const std::vector<std::string>& items,
+                               bool has_data) {
+    possible_header read;
+    std::size_t at = line.find_first_of(any_separator);
+    if (at == line.npos) at = line.find('|');
+    if (at != line.npos) read.separator = line[at];
+    read.names.text = examples::trimmed(line);
+    for (const std::string& cell : examples::split_first_row(line, {read.separator}).cells)
+        read.names.cells.push_back(unwrapped(cell));
+    read.has_labels =
+        !has_data && examples::numeric_header_of(read.names) != examples::numeric_header::no;
+    read.is_one_name = items.size() == 1 && read.separator != '|' && !read.has_labels;
+    read.is_header = is_header(read.names, read.has_labels) &&
+                     !(read.is_one_name && (has_data || may_be_bad_id(items.front())));
+    return read;
+}
+
+/// Returns the number of lines above the header at the start of the input, or 0 if one of them can be no title.
+std::size_t count_title_lines(examples::table_reader& reader) {
+    constexpr std::size_t most_title_lines = 20;
+    std::size_t count = 0;
+    bool has_title = false;
+    for (std::size_t above = 0; above <= most_title_lines; ++above) {
+        const std::optional<std::string_view> line = reader.peek_line(above);
+        if (!line.has_value()) break;
+        const bool may_be_skipped = may_be_title(*line, has_title);
+        if (!may_be_skipped && !has_title) break;
+        const std::vector<std::string> items = ids_in(*line);
+        if (items.empty() || examples::stated_separator(*line) != 0) continue;
+        if (const possible_header read = read_as_header(*line, items, false); read.is_header) {
+            if (has_title) count = above;
+            // A phrase such as "Order IDs" is a title if another header follows.
+            if (!read.is_one_name || !items.front().contains(' ')) break;
+        }
+        if (!may_be_skipped) break;
+        has_title = true;
+    }
+    return count;
+}
+
 /// Takes the members of a JSON object that are named like ids, in the order of their names.
 void read_object(const examples::table_row& row, line_content& found) {
     std::multimap<std::string_view, std::string_view> members;
@@ -140,11 +192,11 @@ std::vector<std::string> ids_in(std::string_view text) {
 }
 
 // A row such as "#general,<id>" is data, so the input has no comments.
-id_lines::id_lines(std::istream& in)
-    : reader_([&in] { return examples::with_plain_spaces(examples::read_text_lines(in)); },
-              /*has_comments=*/false) {}
+id_lines::id_lines(std::function<std::string()> more_lines)
+    : reader_(std::move(more_lines), /*has_comments=*/false) {}
 
 std::optional<line_content> id_lines::next() {
+    if (!title_lines_.has_value()) title_lines_ = count_title_lines(reader_);
     const std::optional<examples::table_row> row = reader_.next();
     if (!row.has_value()) return std::nullopt;
     line_content found;
@@ -152,6 +204,10 @@ std::optional<line_content> id_lines::next() {
     found.error = row->error;
     if (row->kind == examples::row_kind::json_object) read_object(*row, found);
     if (row->kind != examples::row_kind::cells) return found;
+    if (row->line <= *title_lines_) {
+        if (!ids_in(row->text).empty()) found.warning = "skipped as a title";
+        return found;
+    }
     if (header_.empty())
         read_list_or_header((*row)[0], found);
     else
@@ -162,19 +218,9 @@ std::optional<line_content> id_lines::next() {
 void id_lines::read_list_or_header(std::string_view line, line_content& found) {
     found.ids = ids_in(line);
     if (found.ids.empty()) return;
-    std::size_t at = line.find_first_of(any_separator);
-    if (at == line.npos) at = line.find('|');
-    const char separator = at == line.npos ? examples::no_separator : line[at];
-    examples::table_row names;
-    names.text = found.text;
-    for (const std::string& cell : examples::split_first_row(line, {separator}).cells)
-        names.cells.push_back(unwrapped(cell));
-
-    const bool has_labels =
-        !has_data_ && examples::numeric_header_of(names) != examples::numeric_header::no;
-    const bool is_one_name = found.ids.size() == 1 && separator != '|' && !has_labels;
-    if (!is_header(names, has_labels) ||
-        (is_one_name && (has_data_ || may_be_bad_id(found.ids.front())))) {
+    const auto [names, separator, has_labels, is_one_name, names_columns] =
+        read_as_header(line, found.ids, has_data_);
+    if (!names_columns) {
         if (has_labels || may_begin_with_index(found.ids)) warn_of_index(found);
         has_data_ = has_data_ || std::ranges::any_of(line, is_decimal);
         return;

@@ -4,7 +4,7 @@
 // Finds the ids in what people paste or export: quoted ids, lists, JSON and tables.
 
 #include <cstddef>
-#include <istream>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,13 +28,18 @@ struct line_content {
 };
 
 /// Reads the rows of one input. After a header with columns such as `id` or `order_id`, it takes only
-/// those columns.
+/// those columns. Lines of text above the first header are its title, and are skipped with a warning.
 class id_lines {
 public:
-    explicit id_lines(std::istream& in);
+    /// `more_lines` is as for examples::table_reader.
+    explicit id_lines(std::function<std::string()> more_lines);
 
-    /// Returns the next row as soon as it has arrived, or nothing at the end. Throws: examples::text_error.
+    /// Returns the next row as soon as it has arrived, or nothing at the end. Only a line that may be a title waits for
+    /// those after it. Throws: examples::text_error.
     [[nodiscard]] std::optional<line_content> next();
+
+    /// Returns whether a header has named the columns.
+    [[nodiscard]] bool has_header() const { return !header_.empty(); }
 
 private:
     void read_list_or_header(std::string_view line, line_content& found);
@@ -42,6 +47,7 @@ private:
     void warn_of_index(line_content& found);
 
     examples::table_reader reader_;
+    std::optional<std::size_t> title_lines_;  // is counted before the first row
     bool has_data_ = false;
     bool has_warned_of_index_ = false;
     std::vector<std::string> header_;

@@ -14,7 +14,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdio>
-#include <iostream>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -148,6 +147,9 @@ bool answer(std::string_view text, const question& q, style how) {
     return print_verdict(text, id_tool::identify(text, q.kind, now), how);
 }
 
+/// A stream of ids may be endless. Other input is refused after this many lines without an id or a header.
+constexpr std::size_t most_lines_without_id = 100'000;
+
 int explain(const std::vector<std::string>& arguments, const question& q, bool json, bool draw) {
     std::vector<std::string> texts;
     for (const std::string& argument : arguments) {
@@ -157,14 +159,28 @@ int explain(const std::vector<std::string>& arguments, const question& q, bool j
     const style how = json                        ? style::json
                       : draw || texts.size() == 1 ? style::drawings
                                                   : style::lines;
-    bool all_good = true, any = false;
+    bool all_good = true, any = false, has_ids = false;
     const auto answer_all = [&](const std::vector<std::string>& some) {
-        for (const std::string& text : some) all_good = answer(text, q, how) && all_good;
+        for (const std::string& text : some) {
+            const bool is_id = answer(text, q, how);
+            all_good = all_good && is_id;
+            has_ids = has_ids || is_id;
+        }
         any = any || !some.empty();
     };
     answer_all(texts);
-    id_tool::id_lines lines(std::cin);
+    std::size_t lines_read = 0;
+    id_tool::id_lines lines([&] {
+        std::fflush(stdout);  // A pipe gets each answer before the tool waits for more input.
+        std::string more = examples::with_plain_spaces(examples::read_input_lines());
+        if (!has_ids && !more.empty() && ++lines_read > most_lines_without_id)
+            throw examples::text_error(fmt::format(
+                "no id or header within the limit of {} lines; check that it is the right input",
+                most_lines_without_id));
+        return more;
+    });
     while (const auto found = arguments.empty() ? lines.next() : std::nullopt) {
+        has_ids = has_ids || lines.has_header();
         answer_all(found->ids);
         if (!found->warning.empty())
             fmt::print(stderr, "id: {}: {}\n", visible(coterie::clipped(found->text, 64)),
@@ -280,7 +296,10 @@ int run(int argc, char** argv) {
         app, "explain",
         {.summary = "Decodes ids into their format, timestamp and bit fields.",
          .details = "One id is drawn bit by bit. Several ids, or those from standard input, get "
-                    "one line each.",
+                    "one line each.\n"
+                    "Standard input may be endless, but must have an id or a header in its first "
+                    "100000 lines. A line or a row may have up to 128 MiB, and a row up to 1000000 "
+                    "lines. UTF-16 is read as a whole, up to 512 MiB.",
          .example = "id explain 1541815603606036480 --kind twitter"});
     std::vector<std::string> texts;
     question q;

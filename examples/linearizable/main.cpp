@@ -302,6 +302,7 @@ int run(int argc, char** argv) {
               .details =
                   "The exit status is 0 if all histories are linearizable, and 3 if one is not. "
                   "Otherwise it is 4 if a verdict is unknown. An unreadable file gives status 2.\n"
+                  "A file may have up to 512 MiB, and a line up to 128 MiB.\n"
                   "The example has a stale read, so it exits with status 3.",
               .example = "linearizable tests/data/histories/generated-register-stale.log"});
     app.add_option("files", given.files,

@@ -63,7 +63,8 @@ int run(int argc, char** argv) {
         ->default_str("none")
         ->check(examples::no_octal_address());
     add("--key", options.key_file,
-        "file with the cluster key, which is required beyond loopback; SIGHUP reloads it")
+        "file of up to 1 MiB with the cluster key, which is required beyond loopback; SIGHUP "
+        "reloads it")
         ->default_str("none");
     app.add_flag("--tcp-only", options.tcp_only, "use no UDP; give it to all nodes")->needs(name);
     add("--metadata", options.member.metadata, "string that gossip spreads to all members")

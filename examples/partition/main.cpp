@@ -64,7 +64,8 @@ int run(int argc, char** argv) {
                          "store, from a fault script.",
               .details = "Each node has a CRDT (an OR-Set) that accepts writes on both sides of a "
                          "partition, and a register that needs a majority quorum. The output shows "
-                         "which writes succeed, and whether the replicas converge.",
+                         "which writes succeed, and whether the replicas converge.\n"
+                         "A script may have up to 32 MiB.",
               .example = "partition --nodes 3 --svg partition.svg"});
     examples::partition_options options;
     std::string script;
@@ -93,9 +94,10 @@ int run(int argc, char** argv) {
         fmt::print("{}", built_in_script(options.nodes));
         return 0;
     }
-    const std::string text = script.empty()
-                                 ? built_in_script(options.nodes)
-                                 : examples::with_plain_spaces(examples::read_text(script));
+    const std::string text =
+        script.empty()
+            ? built_in_script(options.nodes)
+            : examples::with_plain_spaces(examples::read_text(script, examples::most_script_bytes));
     auto faults = sim::parse_fault_script(text, sim::node_names(options.nodes));
     if (!faults.has_value())
         return fail(fmt::format("{}, {}", script.empty() ? "the built-in script" : script,

@@ -106,7 +106,8 @@ void add_staleness(CLI::App& app, staleness_request& q, int& status) {
         app, "staleness",
         {.summary = "Simulates stale reads and latencies for N, R and W.",
          .details = "It estimates how soon after a write a read sees it, by the method of "
-                    "probabilistically bounded staleness (PBS).",
+                    "probabilistically bounded staleness (PBS).\n"
+                    "A file may have up to 512 MiB, and a line up to 128 MiB.",
          .example = "quorum staleness -n 3 -r 1 -w 1 --model ssd"});
     command->add_option("-n", q.sizes.n, "replication factor N, in replicas")
         ->check(examples::between(1U, 64U))

@@ -4,7 +4,7 @@
 import random
 import unittest
 
-from saved_text import ToolTest, saved_forms
+from saved_text import MIB, ToolTest, saved_forms
 
 SCRIPT = "# a comment\nreplicas a b\na put café 010\nb put 茶🍵 2\nsync\n"
 
@@ -36,6 +36,11 @@ class Replica:
 
 class CartInput(ToolTest):
     program = "cart"
+
+    def test_the_limit_of_a_script(self):
+        self.assert_help_states(["32 MiB"])
+        self.assert_refused("limit of 32 MiB", self.save_zeros(32 * MIB + 1))
+        self.assert_stream_refused("32 MiB", "-", repeated=b"y\n", beyond=33 * MIB)
 
     def test_each_saved_form_gives_the_same_carts(self):
         plain = self.run_tool(stdin=SCRIPT.encode())

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: BSL-1.0
 """The example id reads ids and options as people paste and type them."""
 
+import itertools
 import json
+import re
 import subprocess
 import unittest
 
-from saved_text import PROGRAMS, ToolTest, saved_forms
+from saved_text import MIB, PROGRAMS, ToolTest, saved_forms
 
 ULID, UUID, SNOWFLAKE = IDS = ["01ARZ3NDEKTSV4RRFFQ69G5FAV", "017f22e2-79b0-7cc3-98c4-dc0c0c07398f",
                                "1541815603606036480"]
@@ -47,6 +49,52 @@ class IdInput(ToolTest):
         joined = "sep=;\n" + "".join(f"name;id\nAnn;{one}\n" for one in IDS)
         self.assertEqual(self.explained(stdin=joined.encode()), IDS)
         self.assert_refused("INVALID", "explain", stdin=f"INVALID\n{ULID}\n".encode())
+
+    def test_a_title_above_the_header_is_skipped_with_a_warning(self):
+        titles = ("Orders", "Table 1", "Order IDs", "List of user ids,,", "orders;;", '"Orders, January 2026"', "注文一覧",
+                  "Übersicht\nExported,2026-01-31T10:00:00.000Z", "Orders\n31.01.2026", "Rows;1000", "Orders\n======")
+        tables = (("id", "%s"), ("User ID", "%s"), ("n,order_id,note", "7,%s,a"), (",0", "7,%s"))
+        for title, (header, row) in itertools.product(titles, tables):
+            for above in (f"{title}\n", f"\n,,\n{title}\n\n,,\n"):
+                with self.subTest(above + header):
+                    table = above + "\n".join([header, *(row % one for one in IDS)])
+                    done = subprocess.run([PROGRAMS / "id", "explain", "--json"], input=table, capture_output=True,
+                                          encoding="utf-8", timeout=60, check=True)
+                    self.assertEqual([json.loads(line)["text"] for line in done.stdout.splitlines()], IDS)
+                    self.assertEqual(re.findall("^id: (.*): skipped as a title$", done.stderr, re.MULTILINE),
+                                     title.splitlines())
+
+    def test_no_id_passes_for_a_title(self):
+        mistyped = (ULID[:-1], ULID[:10], ULID[:-1] + "U", f"{ULID[:10]} {ULID[10:]}", f"see {UUID[:-1]}", UUID[:13],
+                    UUID.replace("-", " "), SNOWFLAKE + "x", "1.541.815.603", "1,54182E+18", "VaStGXRbZxjdHiBumyTe")
+        for bad, above in itertools.product(mistyped, ("", "Orders\n")):
+            with self.subTest(above + bad):
+                printed = self.run_tool("explain", stdin=f"{above}{bad}\nn,id\n7,{ULID}\n".encode(), status=2)
+                self.assertNotIn("title", printed)
+        for good in (*IDS, "12", "VaStGXRbZxjdHiBumyTeq"):
+            self.assertEqual(self.explained(stdin=f"{good}\nn,id\n7,{ULID}\n".encode()), [good, ULID])
+
+    def test_text_is_a_title_only_above_the_first_header(self):
+        for text in (f"Orders\n{ULID}\n", "Orders", f"id\nOrders\nid\n{ULID}\n", f"User ID\nOrders\n{ULID}\n",
+                     f"{ULID}\nOrders\nn,id\n7,{ULID}\n"):
+            with self.subTest(text):
+                self.assert_refused("id: Orders   not a", "explain", stdin=text.encode())
+
+    def test_limits(self):
+        self.assert_help_states(["100000 lines", "1000000 lines", "128 MiB", "512 MiB"], "explain")
+        for limit, start, repeated, beyond in (
+                ("128 MiB", b"", b"\0", 129 * MIB),
+                ("100000 lines", b"", b"y\n", MIB),
+                ("100000 lines", b"", b"\n", MIB),
+                ("1000000 lines", b'note,id\n"open\n', b"y\n", 3 * MIB),
+                ("512 MiB", b"", "y\n".encode("utf-16-le"), 513 * MIB)):
+            with self.subTest(start + repeated):
+                self.assert_stream_refused(limit, "explain", start=start, repeated=repeated, beyond=beyond)
+
+    def test_a_stream_of_ids_has_no_limit_on_its_lines(self):
+        gap = "\n" * 1_100_000
+        self.assertEqual(self.explained(stdin=f"{ULID}{gap}{UUID}".encode()), [ULID, UUID])
+        self.assertEqual(self.explained(stdin=("n,id\n" + "7,\n" * 110_000 + f"7,{ULID}").encode()), [ULID])
 
     def test_no_other_column_passes_for_an_id(self):
         for header, good, bad in (("n,id", "1,%s", "2"), ("n,id,count", "1,%s,3", f"{UUID},3"),

@@ -32,6 +32,10 @@ class KvInput(ToolTest):
             with self.subTest(form):
                 self.assert_password(data, "pässword".encode())
 
+    def test_the_limit_of_a_secret(self):
+        at = f"127.0.0.1:{nodes.reserve_port()}"
+        self.assert_refused("limit of 1 MiB", "status", "--at", at, "--password", self.save_zeros(2**20 + 1))
+
     def test_a_password_of_other_bytes_stays_as_it_is(self):
         for password in (b"p\xe4ssword", b"\x80\x00\xfe\x1a\x91\xa2\xb3\xc4", " a\xa0b ".encode()):
             with self.subTest(password):

@@ -3,13 +3,18 @@
 
 import unittest
 
-from saved_text import ToolTest, saved_forms
+from saved_text import MIB, ToolTest, saved_forms
 
 SCRIPT = "# ein Störfall\nat 1.5s crash n1\nat 2s restart n1\n"
 
 
 class PartitionInput(ToolTest):
     program = "partition"
+
+    def test_the_limit_of_a_script(self):
+        self.assert_help_states(["32 MiB"])
+        self.assert_refused("limit of 32 MiB", "--script", self.save_zeros(32 * MIB + 1))
+        self.assert_stream_refused("32 MiB", "--script", "-", repeated=b"y\n", beyond=33 * MIB)
 
     def test_each_saved_form_gives_the_same_run(self):
         plain = self.run_tool("--script", "-", stdin=SCRIPT.encode())

@@ -10,6 +10,7 @@ import unittest
 import xml.dom.minidom
 
 import nodes
+from saved_text import MIB, ToolTest
 
 QUORUM = nodes.PROGRAMS.parents[1] / "examples/bin/quorum"
 SMALL = [0.8, 1.2, 2.5]
@@ -308,6 +309,20 @@ class Text(QuorumTest):
         self.assertIn("東京", xml.dom.minidom.parse(str(self.folder / "front.svg")).toxml())
         self.assertIn("東京", json.loads(self.quorum(f"staleness --trials 50 --delays '{name}' --json").stdout)["delays"])
         self.assertIn("東京", json.loads(self.quorum("search 東京\udcff --json").stdout)["reads"]["expression"])
+
+
+class Limits(ToolTest):
+    program = "quorum"
+
+    def test_input_beyond_a_limit_is_refused(self):
+        self.assert_help_states(["128 MiB", "512 MiB"], "staleness")
+        self.assert_refused("limit of 128 MiB", "staleness", "--delays", self.save_zeros(128 * MIB + 1))
+        self.assert_stream_refused("512 MiB", "staleness", "--delays", self.save(b"1.5"), "--write-delays", "-",
+                                   repeated=b"1.5\n", beyond=513 * MIB)
+
+    def test_a_table_in_one_long_line(self):
+        table = self.save(json.dumps([{"host": "a" * 30, "rtt_ms": 1.5}] * 20_000).encode())
+        self.assertIn("20000 delays", self.run_tool("staleness", "--trials", "100", "--delays", table))
 
 
 if __name__ == "__main__":

@@ -2,6 +2,8 @@
 """Runs an example program on text as editors, shells and spreadsheets save it."""
 
 import codecs
+import contextlib
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -11,6 +13,7 @@ import nodes
 
 PROGRAMS = nodes.PROGRAMS.parents[1] / "examples/bin"
 BAD_INPUT = 2
+MIB = 2**20
 
 
 def saved_forms(text):
@@ -58,3 +61,29 @@ class ToolTest(unittest.TestCase):
 
     def assert_refused(self, reason, *words, stdin=b""):
         self.assertIn(reason, self.run_tool(*words, stdin=stdin, status=BAD_INPUT))
+
+    def save_zeros(self, size):
+        """Returns the path of a file without a line break. It takes no space on the disk."""
+        path = self.save(b"")
+        os.truncate(path, size)
+        return path
+
+    def assert_stream_refused(self, limit, *words, start=b"", repeated, beyond):
+        """The program must name the limit and end before it has taken `beyond` bytes of a stream that stays open."""
+        block = repeated * max(1, 2**16 // len(repeated))
+        with tempfile.TemporaryFile() as said:
+            with subprocess.Popen([PROGRAMS / self.program, *words], stdin=subprocess.PIPE, stdout=said, stderr=said,
+                                  bufsize=0) as tool:
+                with contextlib.suppress(BrokenPipeError):
+                    tool.stdin.write(start)
+                    for _ in range(beyond // len(block) + 1):
+                        tool.stdin.write(block)
+                    tool.kill()
+            self.assertEqual(tool.returncode, BAD_INPUT)
+            said.seek(0)
+            self.assertIn(f"limit of {limit}", said.readlines()[-1].decode())
+
+    def assert_help_states(self, limits, *words):
+        text = " ".join(self.run_tool(*words, "--help").split())
+        for limit in limits:
+            self.assertIn(limit, text)
