@@ -238,7 +238,7 @@ TEST_CASE("a store server renews with a CA that it does not trust for its client
 TEST_CASE(
     "the warning of expiry begins in the last tenth of a lifetime, and at most 30 days ahead") {
     const auto days_left = [](const tls_context& tls) {
-        return std::chrono::round<std::chrono::days>(tls.time_left()).count();
+        return std::chrono::round<std::chrono::hours>(tls.time_left()).count() / 24;
     };
     certificate_authority root({.name = "root", .first_day = -3'000, .last_day = 1'000}, nullptr);
     const auto load_for_days = [&root](long first, long last) {

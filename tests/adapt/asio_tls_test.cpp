@@ -283,8 +283,8 @@ TEST_CASE("an idle host and an idle store server warn of a bad renewal and of ex
     for (const auto left :
          {a.host->network().certificate_time_left, store.status().certificate_time_left})
         CHECK(
-            std::chrono::round<std::chrono::days>(left.value_or(std::chrono::seconds())).count() ==
-            2);
+            std::chrono::round<std::chrono::hours>(left.value_or(std::chrono::seconds())).count() ==
+            48);
     CHECK(adapt::prometheus_text(*a.host).contains(
         "\ncoterie_host_certificate_expiry_seconds{node=\"a\"} 17"));
 

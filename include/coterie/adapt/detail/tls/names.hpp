@@ -26,8 +26,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 /// Returns the certificates of a stack, which still owns them. The stack may be null.
 inline std::vector<X509*> certificates_in(const STACK_OF(X509) * stack) {
-    std::vector<X509*> all;
-    for (int i = 0; i < sk_X509_num(stack); ++i) all.push_back(sk_X509_value(stack, i));
+    if (stack == nullptr) return {};
+    std::vector<X509*> all(static_cast<std::size_t>(sk_X509_num(stack)));
+    for (std::size_t i = 0; i < all.size(); ++i) all[i] = sk_X509_value(stack, static_cast<int>(i));
     return all;
 }
 

@@ -175,7 +175,8 @@ private:
                 return "the peer refuses our certificate: it has expired";
             case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
             case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:
-                return "the peer refuses our certificate: it is from an unknown CA";
+                return "the peer refuses our certificate: it is from an unknown CA, or lacks an "
+                       "intermediate one";
             case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
             case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
                 return "the peer refuses our certificate; check its names, dates and key usage";

@@ -92,7 +92,8 @@ public:
     }
 
 private:
-    static constexpr std::chrono::days earliest_warning{30};
+    static constexpr std::chrono::hours day{24};
+    static constexpr std::chrono::hours earliest_warning = 30 * day;
 
     static int record_and_continue(int is_sound, X509_STORE_CTX* verification) {
         auto* const self = static_cast<own_chain*>(X509_STORE_CTX_get_ex_data(verification, 0));
@@ -132,7 +133,7 @@ private:
         int days = 0;
         int seconds = 0;
         ASN1_TIME_diff(&days, &seconds, from, to);
-        return std::chrono::days(days) + std::chrono::seconds(seconds);
+        return days * day + std::chrono::seconds(seconds);
     }
 
     static std::string utc_text(const ASN1_TIME* time) {
