@@ -53,7 +53,7 @@ void add_store_arguments(CLI::App& app, coordinate::store_arguments& into) {
         ->default_str("none, or $ETCDCTL_CERT for etcd");
     add("--key", into.key_file, "FILE",
         "PEM file of the private key of --cert; with --raft and no --cert, the file with the "
-        "cluster key")
+        "cluster key, of up to 1 MiB")
         ->default_str("none, or $ETCDCTL_KEY for etcd");
     add("--marks", into.marks, "PREFIX", "prefix of this client's deduplication keys")
         ->default_str("$COORDINATE_MARKS, then coterie/clients/");

@@ -391,7 +391,9 @@ void add_cluster_arguments(CLI::App& command, cluster_arguments& into) {
         ->type_name("HOST:PORT")
         ->check(examples::no_octal_address())
         ->check(examples::not_empty());
-    command.add_option("--password", into.password_file, "file with the password for clients")
+    command
+        .add_option("--password", into.password_file,
+                    "file of up to 1 MiB with the password for clients")
         ->default_str("none")
         ->type_name("FILE")
         ->check(examples::not_empty());

@@ -241,7 +241,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
             "--join")
         ->check(examples::no_octal_address());
     add(network, "--password", into.password_file, "FILE",
-        "file with the password for clients, which is required beyond loopback")
+        "file of up to 1 MiB with the password for clients, which is required beyond loopback")
         ->default_str("none");
     add(network, "--listen", into.listen, "HOST:PORT", "address to listen on for peers")
         ->default_str(
@@ -251,7 +251,7 @@ void add_node_arguments(CLI::App& app, node_arguments& into) {
         ->default_str("its address in --nodes, or that of --listen")
         ->check(examples::no_octal_address());
     add(network, "--key", into.key_file, "FILE",
-        "file with the cluster key; beyond loopback, this or TLS is required")
+        "file of up to 1 MiB with the cluster key; beyond loopback, this or TLS is required")
         ->default_str("none");
     app.add_flag("--tcp-only", into.tcp_only, "use no UDP between nodes; give it to all of them")
         ->group(network);
