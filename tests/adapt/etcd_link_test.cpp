@@ -326,6 +326,17 @@ TEST_CASE("An intermediate CA is a trust anchor for etcd, within its name constr
                   store_errc::misconfigured, "permitted subtree");
 }
 
+TEST_CASE("A client sends the intermediate certificates of its file to etcd") {
+    if (!test::has_programs({"etcd", "etcdctl"})) return;
+    const test::certificate_authority root("root");
+    test::certificate_authority issuer({.name = "issuer"}, &root);
+    const auto files = issuer.issue({.name = "both"});
+    const adapt::http_security security{root.file(), files.certificate, files.key};
+    const test::etcd_servers secure(1, security);
+    test::etcd_asker link(secure.addresses()[0], {.protocol = {}, .security = security});
+    CHECK(link.put("a", "1").error == store_errc::none);
+}
+
 TEST_CASE("Each of 300 watches sees every change, on few connections", "[concurrent]") {
     check_many_watches("3.4");
 }

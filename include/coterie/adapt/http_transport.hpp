@@ -59,7 +59,7 @@ struct http_security {
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string
         authorities{};  ///< a PEM file of certificate authorities; empty: those of the system
-    /// A PEM file with the client's certificate, if servers ask for one.
+    /// A PEM file with the client's certificate, if servers ask for one, followed by any intermediate certificates.
     std::string certificate{};
     std::string key{};  ///< the PEM file of its private key
     // NOLINTEND(readability-redundant-member-init)

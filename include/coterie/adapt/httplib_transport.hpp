@@ -29,6 +29,7 @@
 #include <coterie/core/callback.hpp>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+#include <openssl/ssl.h>
 #include <openssl/types.h>
 
 #include <coterie/adapt/detail/tls/authorities.hpp>
@@ -121,7 +122,10 @@ inline httplib_transport::httplib_transport(const std::string& server,
         if (!authorities_.empty()) secure->set_ca_cert_path(authorities_);
         if (secure->is_valid()) {
             SSL_CTX* const context = detail::openssl_context_of(*secure);
-            // The library reads the file again when it connects, and reports an error then.
+            // Older versions of the library send only the first certificate of the file.
+            if (!security.certificate.empty())
+                SSL_CTX_use_certificate_chain_file(context, security.certificate.c_str());
+            // The library reads the authorities again when it connects, and reports an error then.
             if (!authorities_.empty()) detail::trust_authorities(context, authorities_);
             detail::apply_name_constraints(context, at_.host);
             take(std::move(secure));
