@@ -4,6 +4,8 @@
 
 #include <chrono>
 #include <cstddef>
+#include <fstream>
+#include <ios>
 #include <memory>
 #include <string>
 #include <utility>
@@ -191,10 +193,10 @@ TEST_CASE("a node refuses a renewal that its peers would refuse, and keeps the o
     REQUIRE(tls_provider::of(*tls).use_for_node("a").has_value());
 
     const std::vector<std::pair<tls_options, std::string>> rows{
-        {issuer.issue({.name = "a", .has_chain = false}), "its issuer is neither in its file"},
+        {issuer.issue({.name = "a", .has_chain = false}), "append any intermediate"},
         {foreign_issuer.issue({.name = "a"}), "none of the authorities"},
         {issuer.issue({.name = "a", .last_day = -1}), "it has expired"},
-        {lapsed.issue({.name = "a"}), "a CA of its chain has expired"},
+        {lapsed.issue({.name = "a"}), "a certificate of its chain has expired"},
         {early.issue({.name = "a"}), "not yet valid"},
         {issuer.issue({.name = "a", .usage = "serverAuth"}), "both serverAuth and clientAuth"},
     };
@@ -218,7 +220,10 @@ TEST_CASE("a node refuses a renewal that its peers would refuse, and keeps the o
 
 TEST_CASE("a store server renews with a CA that it does not trust for its clients") {
     certificate_authority root("root");
-    certificate_authority issuer({.name = "issuer"}, &root);
+    certificate_authority upper({.name = "upper"}, &root);
+    certificate_authority issuer({.name = "issuer"}, &upper);
+    certificate_authority lapsed({.name = "lapsed", .last_day = -1}, &root);
+    certificate_authority early({.name = "early", .first_day = 1}, &root);
     const certificate_authority clients("clients");
     const tls_options files = trusting(issuer.issue({.name = "s"}), root.file_with(clients));
     const auto tls = tls_context::load(files).value();
@@ -226,13 +231,26 @@ TEST_CASE("a store server renews with a CA that it does not trust for its client
     test::replace_file(files.authorities, clients.file());
     CHECK(verdict_on_reload(*tls) == "taken");
     CHECK(tls_context::load(files).has_value());
+    const auto verdict_on_renewal = [&](const tls_options& renewed) {
+        test::renew(files, renewed);
+        return verdict_on_reload(*tls);
+    };
 
-    test::renew(files, issuer.issue({.name = "s", .has_chain = false}));
-    CHECK(verdict_on_reload(*tls).contains("its issuer is neither in its file"));
-    test::renew(files, issuer.issue({.name = "s", .usage = "clientAuth"}));
-    CHECK(verdict_on_reload(*tls).contains("key usage"));
-    test::renew(files, issuer.issue({.name = "s", .usage = "serverAuth"}));
-    CHECK(verdict_on_reload(*tls) == "taken");
+    CHECK(verdict_on_renewal(issuer.issue({.name = "s", .has_chain = false})).contains("shorter"));
+    const tls_options without_upper = issuer.issue({.name = "s", .has_chain = false});
+    std::ofstream(without_upper.certificate, std::ios::app) << std::ifstream(issuer.file()).rdbuf();
+    CHECK(verdict_on_renewal(without_upper).contains("shorter"));
+    CHECK(verdict_on_renewal(lapsed.issue({.name = "s"})).contains("has expired"));
+    CHECK(verdict_on_renewal(early.issue({.name = "s"})).contains("not yet valid"));
+    CHECK(verdict_on_renewal(issuer.issue({.name = "s", .usage = "clientAuth"}))
+              .contains("key usage"));
+    CHECK(verdict_on_renewal(issuer.issue({.name = "s", .usage = "serverAuth"})) == "taken");
+    CHECK(verdict_on_renewal(root.issue({.name = "s"})) == "taken");
+
+    // A new root looks like a missing intermediate, and the replacement of a CA must work.
+    certificate_authority successor("successor");
+    CHECK(verdict_on_renewal(successor.issue({.name = "s"})) == "taken");
+    CHECK(verdict_on_renewal(issuer.issue({.name = "s", .has_chain = false})) == "taken");
 }
 
 TEST_CASE(

@@ -151,7 +151,7 @@ class Tls(TrialTest):
             wrong.certificate.replace(cluster.identities[name].certificate)
             wrong.key.replace(cluster.identities[name].key)
         for name in "ab":
-            cluster.running[name].says("its issuer is neither in its file nor among the authorities")
+            cluster.running[name].says("its chain leads to none of the authorities")
         cluster.kill("c")
         cluster.start(*flags, names="c").serves()
 

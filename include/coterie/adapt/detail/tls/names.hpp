@@ -111,7 +111,8 @@ inline const char* find_node_mismatch(const std::vector<X509*>& chain, const std
         return "the certificate does not have the node's name, alone or before the given domain, "
                "as its CN or as a DNS name";
     if (std::ranges::none_of(names, [&](const auto& name) { return permits_name(chain, name); }))
-        return "the name constraints of the certificate's CA do not permit the node's name";
+        return "the name constraints of the certificate's CA do not permit the node's name; issue "
+               "it for a permitted DNS name, and give that domain";
     // So a certificate for clientAuth alone admits a lock client, and no node.
     if (X509_check_purpose(chain[0], X509_PURPOSE_SSL_SERVER, 0) != 1 ||
         X509_check_purpose(chain[0], X509_PURPOSE_SSL_CLIENT, 0) != 1)

@@ -49,6 +49,7 @@ public:
         X509_STORE_CTX_set_verify_cb(verification.get(), record_and_continue);
         X509_verify_cert(verification.get());
         certificates_ = own_certificates(X509_STORE_CTX_get1_chain(verification.get()));
+        record_dates();
         ERR_clear_error();
     }
 
@@ -61,6 +62,9 @@ public:
     [[nodiscard]] std::string_view find_new_fault(const own_chain& earlier) const {
         for (const std::string_view fault : faults_)
             if (std::ranges::count(earlier.faults_, fault) == 0) return fault;
+        if (is_cut_short(earlier))
+            return "its chain is shorter than the one in use, and ends at another CA; append the "
+                   "certificates of its CAs";
         return {};
     }
 
@@ -95,37 +99,50 @@ private:
     static constexpr std::chrono::hours day{24};
     static constexpr std::chrono::hours earliest_warning = 30 * day;
 
+    static constexpr std::string_view no_anchor =
+        "its chain leads to none of the authorities; append any intermediate certificates";
+
     static int record_and_continue(int is_sound, X509_STORE_CTX* verification) {
         auto* const self = static_cast<own_chain*>(X509_STORE_CTX_get_ex_data(verification, 0));
-        if (is_sound == 0)
-            self->record(X509_STORE_CTX_get_error(verification),
-                         X509_STORE_CTX_get_error_depth(verification));
+        if (is_sound == 0) self->record(X509_STORE_CTX_get_error(verification));
         return 1;
     }
 
-    void record(int error, int depth) {
+    void record(int error) {
         switch (error) {
+            case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
             case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
             case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-                // This fault stands apart, since it also shows where the authorities lack the own root on purpose.
-                if (depth == 0)
-                    faults_.emplace_back(
-                        "its issuer is neither in its file nor among the authorities");
-                [[fallthrough]];
-            case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
             case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-            case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-                faults_.emplace_back("its chain leads to none of the authorities");
-                break;
+            case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN: faults_.push_back(no_anchor); break;
             case X509_V_ERR_CERT_HAS_EXPIRED:
-                faults_.emplace_back(depth == 0 ? "it has expired"
-                                                : "a CA of its chain has expired");
-                break;
+            case X509_V_ERR_CERT_NOT_YET_VALID: break;  // See record_dates.
             case X509_V_ERR_INVALID_PURPOSE:
                 faults_.emplace_back("its key usage, or that of its CA, does not allow this use");
                 break;
             default: faults_.emplace_back(X509_verify_cert_error_string(error));
         }
+    }
+
+    // OpenSSL skips the dates of the last CA in a chain that has no anchor.
+    void record_dates() {
+        for (const X509* certificate : certificates()) {
+            if (time_between(nullptr, X509_get0_notAfter(certificate)).count() <= 0)
+                faults_.emplace_back("a certificate of its chain has expired");
+            if (time_between(nullptr, X509_get0_notBefore(certificate)).count() > 0)
+                faults_.emplace_back("a certificate of its chain is not yet valid");
+        }
+    }
+
+    /// Without an anchor, a missing intermediate looks like a new root. Only a chain that has shrunk gives it away.
+    [[nodiscard]] bool is_cut_short(const own_chain& earlier) const {
+        const std::vector<X509*> now = certificates();
+        const std::vector<X509*> before = earlier.certificates();
+        if (std::ranges::count(faults_, no_anchor) == 0 || now.empty() ||
+            now.size() >= before.size())
+            return false;
+        return X509_NAME_cmp(X509_get_issuer_name(now.back()),
+                             X509_get_issuer_name(before.back())) != 0;
     }
 
     /// A null time is now.
