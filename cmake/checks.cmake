@@ -34,7 +34,7 @@ foreach(header IN LISTS header_paths)
 endforeach()
 
 # Only the adapters of libraries that throw may need exceptions and run-time type information.
-set(throwing "/adapt/(detail/)?(asio|host_thread|json|pqxx|retry_|server_link|store_thread)")
+set(throwing "/adapt/(detail/)?(asio|host_thread|json|pqxx|retry_|retry/retry_parts|server_link|store_thread)")
 set(bare -fno-exceptions -fno-rtti)
 
 # coterie_compile_headers(<name> <headers> <option>...): a target that compiles them as one unit.
