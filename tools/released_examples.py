@@ -46,6 +46,10 @@ def broken_examples(tree: pathlib.Path, compiler: str, jobs: int, only: str = ""
         if "leaving out" in line.lower():
             yield f"a library is missing; install it. {line.removeprefix('-- ')}"
     entries = json.loads((build / "compile_commands.json").read_text())
+    # The benchmark of compile times builds its programs itself, from the headers alone.
+    for path in tree.glob("benchmarks/compile/*.cpp"):
+        command = shlex.join([compiler, "-std=c++23", "-Iinclude", str(path)])
+        entries.append({"file": str(path), "directory": str(tree), "command": command})
     sources = {str(path) for folder in FOLDERS for path in tree.glob(f"{folder}/**/*.cpp")}
     for source in sorted(sources - {entry["file"] for entry in entries}):
         yield f"CMake leaves out {source.removeprefix(f'{tree}/')}; install the library that it needs"

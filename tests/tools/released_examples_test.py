@@ -35,6 +35,12 @@ class Examples(unittest.TestCase):
     def problems(self, only=""):
         return list(broken_examples(self.tree, COMPILER, 1, only))
 
+    def test_a_program_of_the_compile_benchmark_needs_no_cmake_target(self):
+        self.write("benchmarks/compile/load.cpp", "#include <coterie/box.hpp>\nint main() { return one(1); }")
+        self.assertEqual(self.problems(), [])
+        self.write("benchmarks/compile/load.cpp", "#include <coterie/box.hpp>\nint main() { return gone(); }")
+        self.assertIn("benchmarks/compile/load.cpp no longer compiles", "".join(self.problems()))
+
     def test_each_file_is_compiled_with_its_flags_and_the_current_headers(self):
         self.assertEqual(self.problems(), [])
         self.library.write("box.hpp", "int one(int); int two(int);")
