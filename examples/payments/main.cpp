@@ -136,7 +136,13 @@ int run(int argc, char** argv) {
     const std::string ledger = folder + "/ledger";
     std::ofstream(ledger, std::ios::app)
         .close();  // SQLite then syncs the folder, with this name in it.
-    auto calls = adapt::sqlite_idempotency_table<std::string>::open(folder + "/calls.sqlite");
+    const std::string table = folder + "/calls.sqlite";
+    // A new table knows no key, so each retry of a payment in the ledger would be booked again.
+    if (!std::filesystem::exists(table) && std::filesystem::file_size(ledger) > 0)
+        return examples::report_error(
+            "payments",
+            table + " is missing, but the ledger has payments; restore the whole folder", 1);
+    auto calls = adapt::sqlite_idempotency_table<std::string>::open(table);
     if (!calls.has_value()) return examples::report_error("payments", to_string(calls.error()), 1);
 
     const payments::keys keys(ledger);

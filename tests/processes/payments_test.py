@@ -106,6 +106,20 @@ class Payments(unittest.TestCase):
             self.assertEqual((listening, second.wait()), ("", 1))
             self.assertIn("cannot listen on that port", second.stderr.read())
 
+    def test_a_ledger_without_its_table_is_refused(self):
+        self.start()
+        self.assertEqual(self.post("a", "25 EUR")[0], 201)
+        self.kill()
+        for file in self.folder.glob("calls.sqlite*"):
+            file.unlink()
+        for _ in range(2):
+            with subprocess.Popen([PROGRAM, "--folder", self.folder, "--port", "0"], text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE) as server:
+                listening = server.stdout.readline()
+                server.terminate()
+                self.assertEqual(listening, "")
+                self.assertIn("calls.sqlite is missing", server.stderr.read())
+
     def test_a_restart_takes_the_port_while_a_connection_lingers(self):
         port = nodes.reserve_port()
         self.start(port=port)
