@@ -2,12 +2,10 @@
 #include "payments/keys.hpp"
 
 #include <algorithm>
-#include <cstdint>
-#include <fstream>
+#include <cstddef>
 #include <iomanip>
 #include <optional>
 #include <sstream>
-#include <stdexcept>
 #include <string>
 
 namespace payments {
@@ -33,39 +31,26 @@ std::optional<std::string> without_quotes(const std::string& text) {
     return key;
 }
 
-void for_each_booked_key(const std::string& ledger, const auto& visit) {
-    std::ifstream lines(ledger);
-    for (std::string line; std::getline(lines, line);) {
-        std::istringstream booking(line);
-        std::uint64_t token = 0;
-        std::string key;
-        if (booking >> token >> std::quoted(key)) visit(key);
-    }
-    if (!lines.eof()) throw std::runtime_error(ledger + ": cannot be read");
-}
-
 }  // namespace
 
-keys::keys(const std::string& ledger) {
-    for_each_booked_key(ledger, [this](const std::string& key) {
-        if (key.starts_with('"')) booked_as_sent_.insert(key);
-    });
-    if (booked_as_sent_.empty()) return;
-    // If both spellings have a payment, each keeps its own receipt.
-    for_each_booked_key(ledger, [this](const std::string& key) {
-        if (booked_as_sent_.contains(with_quotes(key))) booked_as_sent_.insert(key);
-    });
-}
-
-std::optional<std::string> keys::find(const std::string& sent) const {
-    if (booked_as_sent_.contains(sent)) return sent;
+bool is_well_formed(const std::string& sent) {
     const std::optional<std::string> key = sent.starts_with('"') ? without_quotes(sent) : sent;
     const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7F; };
-    if (!key.has_value() || key->empty() || std::ranges::any_of(*key, is_control))
-        return std::nullopt;
-    // A key that itself begins with a quote keeps its spelling, or it could pass for another key of 0.3.0.
-    const std::string spelled = with_quotes(*key);
-    return key->starts_with('"') || booked_as_sent_.contains(spelled) ? spelled : *key;
+    return key.has_value() && !key->empty() && std::ranges::none_of(*key, is_control);
+}
+
+std::optional<std::string> other_spelling(const std::string& sent) {
+    if (!is_well_formed(sent)) return std::nullopt;
+    if (sent.starts_with('"')) {
+        // A key that itself begins with a quote would pass for the quoted spelling of another key.
+        std::optional<std::string> key = without_quotes(sent);
+        if (key.has_value() && key->starts_with('"')) return std::nullopt;
+        return key;
+    }
+    constexpr std::size_t longest_key = 1024;  // that the table takes
+    std::string quoted = with_quotes(sent);
+    if (quoted.size() > longest_key || !is_well_formed(quoted)) return std::nullopt;
+    return quoted;
 }
 
 }  // namespace payments

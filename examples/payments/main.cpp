@@ -24,6 +24,7 @@
 #include <CLI/CLI.hpp>  // IWYU pragma: keep
 
 #include <coterie/adapt/sqlite_idempotency_table.hpp>
+#include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
 #include "common/help.hpp"
@@ -36,15 +37,19 @@ namespace {
 using namespace coterie;
 
 // This is the effect that must not happen twice: a line in the ledger, which is also the response.
-std::string book(const std::string& ledger, const std::string& key, const std::string& payment,
-                 adapt::call_claim claim) {
+std::string book(const std::string& ledger, const std::string& key, const std::string& other_key,
+                 const std::string& payment, adapt::call_claim claim) {
     const std::string booking = fmt::format("{:?} {:?}", key, payment);
     std::string receipt;
     if (claim.is_rerun) {
         // An earlier run ended without a response, perhaps after it had booked the payment.
+        const std::string other_booking = fmt::format("{:?} {:?}", other_key, payment);
         std::ifstream booked(ledger);
-        for (std::string line; std::getline(booked, line);)
-            if (line.substr(line.find(' ') + 1) == booking) receipt = line + '\n';
+        for (std::string line; std::getline(booked, line);) {
+            const std::string entry = line.substr(line.find(' ') + 1);
+            if (entry == booking || (entry == other_booking && receipt.empty()))
+                receipt = line + '\n';
+        }
     }
     const std::unique_ptr<std::FILE, int (*)(std::FILE*)> out(std::fopen(ledger.c_str(), "a"),
                                                               std::fclose);
@@ -59,9 +64,38 @@ std::string book(const std::string& ledger, const std::string& key, const std::s
     return receipt;
 }
 
+bool has_booking(const std::string& ledger, const std::string& key) {
+    const std::string start = fmt::format("{:?} ", key);
+    std::ifstream booked(ledger);
+    for (std::string line; std::getline(booked, line);)
+        if (line.substr(line.find(' ') + 1).starts_with(start)) return true;
+    return false;
+}
+
+using call_table = adapt::sqlite_idempotency_table<std::string>;
+using outcome = expected<std::string, adapt::sqlite_call_error>;
+
+// A payment takes both spellings of its key in the table. So a retry finds it by either, also if release 0.3.0, which
+// knows only the spelling that it is sent, has booked the payment or gets the retry.
+outcome book_once(call_table& calls, const std::string& ledger, const std::string& key,
+                  const std::string& payment) {
+    // Release 0.3.0 took malformed keys, and their retries must still get the receipt.
+    if (!payments::is_well_formed(key) && !has_booking(ledger, key))
+        return unexpected(adapt::sqlite_call_error{adapt::sqlite_call_errc::bad_key, {}});
+    const auto result = calls.run(key, payment, [&](adapt::call_claim claim) -> outcome {
+        const std::optional<std::string> other_key = payments::other_spelling(key);
+        if (!other_key.has_value()) return book(ledger, key, key, payment, claim);
+        return calls.run(*other_key, payment, [&](adapt::call_claim other_claim) {
+            claim.is_rerun = claim.is_rerun || other_claim.is_rerun;
+            return book(ledger, key, *other_key, payment, claim);
+        });
+    });
+    if (!result.has_value()) return unexpected(result.error());
+    return *result;
+}
+
 int http_status(adapt::sqlite_call_errc code) {
     switch (code) {
-        case adapt::sqlite_call_errc::bad_key: return 400;
         case adapt::sqlite_call_errc::in_progress: return 409;
         case adapt::sqlite_call_errc::mismatch: return 422;
         case adapt::sqlite_call_errc::unreadable_response: return 500;
@@ -83,8 +117,7 @@ void refuse(httplib::Response& response, int status, const char* expected) {
     response.set_content(fmt::format("expected {}\n", expected), "text/plain");
 }
 
-void handle(adapt::sqlite_idempotency_table<std::string>& calls, const payments::keys& keys,
-            const std::string& ledger, const httplib::Request& request,
+void handle(call_table& calls, const std::string& ledger, const httplib::Request& request,
             httplib::Response& response) try {
     // Only the body is booked, and compared with that of a retry. So no part of a payment may be anywhere else.
     // cpp-httplib moves the fields of a multipart form out of the body.
@@ -93,13 +126,11 @@ void handle(adapt::sqlite_idempotency_table<std::string>& calls, const payments:
     if (request.target.contains('?'))
         return refuse(response, 400, "the payment in the body, and no query string");
     if (request.body.empty()) return refuse(response, 400, "a payment in the body");
-    const std::optional<std::string> key = keys.find(sent_key(request));
-    if (!key.has_value())
-        return refuse(response, 400, "one Idempotency-Key, as order-17 or \"order-17\"");
 
-    const auto receipt = calls.run(*key, request.body, [&](adapt::call_claim claim) {
-        return book(ledger, *key, request.body, claim);
-    });
+    const outcome receipt = book_once(calls, ledger, sent_key(request), request.body);
+    if (!receipt.has_value() && receipt.error().code == adapt::sqlite_call_errc::bad_key)
+        return refuse(response, 400,
+                      "one Idempotency-Key of up to 1024 bytes, as order-17 or \"order-17\"");
     response.status = receipt.has_value() ? 201 : http_status(receipt.error().code);
     response.set_content(receipt.has_value() ? *receipt : describe(receipt.error().code),
                          "text/plain");
@@ -142,10 +173,8 @@ int run(int argc, char** argv) {
         return examples::report_error(
             "payments",
             table + " is missing, but the ledger has payments; restore the whole folder", 1);
-    auto calls = adapt::sqlite_idempotency_table<std::string>::open(table);
+    auto calls = call_table::open(table);
     if (!calls.has_value()) return examples::report_error("payments", to_string(calls.error()), 1);
-
-    const payments::keys keys(ledger);
 
     httplib::Server server;
     // The default is SO_REUSEPORT, which lets a second server share the port and book a retry again.
@@ -156,7 +185,7 @@ int run(int argc, char** argv) {
         ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
     });
     server.Post("/payments", [&](const httplib::Request& request, httplib::Response& response) {
-        handle(*calls, keys, ledger, request, response);
+        handle(*calls, ledger, request, response);
     });
 
     if (port == 0) {

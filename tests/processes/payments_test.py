@@ -70,12 +70,12 @@ class Payments(unittest.TestCase):
             response = client.getresponse()
             return response.status, response.read().decode()
 
-    def pay(self, key):
+    def pay(self, key, has_quotes=False):
         """Retries until there is a receipt."""
         deadline = time.monotonic() + nodes.PATIENCE
         while time.monotonic() < deadline:
             try:
-                status, receipt = self.post(key, f"payment of {key}")
+                status, receipt = self.post(f'"{key}"' if has_quotes else key, f"payment of {key}")
             except (OSError, http.client.HTTPException):
                 status, receipt = 503, "no response"
             # A kill within the headers looks like a response that has no body.
@@ -187,16 +187,27 @@ class Payments(unittest.TestCase):
                     self.assertEqual(self.post(key, "99 EUR")[0], 422)
         self.assertEqual(self.ledger(), booked)
 
+    def test_the_keys_of_0_3_0_are_found_without_its_ledger(self):
+        with tarfile.open(FOLDER_OF_0_3_0) as archive:
+            for entry in archive:
+                (self.folder / entry.name).write_bytes(archive.extractfile(entry).read())
+        receipt = self.ledger()[0]
+        (self.folder / "ledger").unlink()
+        self.start()
+        for key in "quoted", '"quoted"':
+            self.assertEqual(self.post(key, "1 EUR"), (201, receipt))
+        self.assertEqual(self.ledger(), [])
+
     def test_each_payment_is_booked_once_while_the_server_is_killed(self):
         receipts = collections.defaultdict(list)
         is_over = threading.Event()
 
         def client(number):
-            # Two clients send each key, so that duplicates also arrive at the same time.
+            # Two clients send each key, so that duplicates also arrive at the same time. One client uses quotes.
             for key in (f"{number // 2}-{i}" for i in itertools.count()):
                 if is_over.is_set():
                     return
-                receipts[key].append(self.pay(key))
+                receipts[key].append(self.pay(key, has_quotes=number == 1))
 
         self.start()
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
