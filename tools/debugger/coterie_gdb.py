@@ -88,7 +88,7 @@ def rows(table):
         return
     yield from array(table["first_"])
     if table["more_"]["node_"]:
-        for chunk in items(unshared(table["more_"])["chunks"]):
+        for chunk in array(unshared(table["more_"])["chunks"]):
             yield from array(chunk)
 
 
@@ -254,7 +254,7 @@ def causal_context(value):
     pinnable = value["parts_"]
     parts = unshared(pinnable["heap"]) if pinnable["heap"]["node_"] else pinnable["own"]
     cloud = parts["cloud"]["ranges_"]
-    chunks = items(unshared(cloud["heap"])["chunks"]) if cloud["heap"]["node_"] else [cloud["own"]]
+    chunks = array(unshared(cloud["heap"])["chunks"]) if cloud["heap"]["node_"] else [cloud["own"]]
     runs = {}
     for replica, counter in counters(parts["seen"]["seen_"]):
         runs.setdefault(text(replica), []).append((1, int(counter)))

@@ -14,6 +14,7 @@
 #include <coterie/causality/detail/pinnable.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/count_leading.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
@@ -94,12 +95,15 @@ private:
         std::size_t index;
     };
     struct pieces {
-        std::vector<chunk> chunks;  // There is at least one, and none is empty.
+        // There is at least one chunk, and none is empty.
+        coterie::detail::small_vector<chunk, 0> chunks;
         std::size_t size = 0;
 
         explicit operator chunk() const {
             chunk all;
-            for (const chunk& ranges : chunks) all.insert(all.end(), ranges.begin(), ranges.end());
+            for (const chunk& ranges : chunks) {
+                for (const Range& x : ranges) all.push_back(x);
+            }
             return all;
         }
     };
@@ -154,9 +158,9 @@ private:
         if (!is_split()) return true;
         ++ranges_.heap.edit().size;
         if (ranges.size() < most_in_chunk) return true;
-        chunk upper(ranges.begin() + most_in_chunk / 2, ranges.end());
+        chunk upper(&ranges[most_in_chunk / 2], ranges.data() + ranges.size());
         ranges_.heap.edit().chunks.insert(nth(ranges_.heap.edit().chunks, c + 1), std::move(upper));
-        chunk_at(c).resize(most_in_chunk / 2);
+        chunk_at(c).erase(nth(chunk_at(c), most_in_chunk / 2), chunk_at(c).end());
         return true;
     }
 

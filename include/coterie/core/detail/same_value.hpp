@@ -72,8 +72,13 @@ template <class T>
 /// As `a == b`, but each value is the same as itself.
 template <class T>
 [[nodiscard]] constexpr bool is_same_value(const T& a, const std::type_identity_t<T>& b) {
-    if (a == b) return true;
-    return detail::has_nan(a) && detail::has_nan(b) && detail::compare_with_nan(a, b) == 0;
+    // The test of the type keeps its codec out of a program that never encodes.
+    if constexpr (never_nan<T>) {
+        return a == b;
+    } else {
+        if (a == b) return true;
+        return detail::has_nan(a) && detail::has_nan(b) && detail::compare_with_nan(a, b) == 0;
+    }
 }
 
 /// As `a < b`, but a total order also with NaN. A type without `<` is ordered by its encoding.

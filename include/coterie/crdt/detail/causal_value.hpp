@@ -57,8 +57,8 @@ public:
     ///
     /// If a copy of an element throws, a part of the other state was merged, or nothing: merge again.
     void merge(const Derived& other) {
-        if (&other.state_ == &state_) return;
-        if (loan_.is_lent()) return merge_lent(other);
+        if (&other.state_ == &state_ || loan_.refuses_change()) return;
+        if (const auto* const log = loan_.log()) return (this->*log->merge)(other);
         COTERIE_ASSERT(!other.is_away());
         state_.merge(other.state_);
     }
@@ -132,7 +132,15 @@ protected:
     friend struct causal_access;
 
     using state_type = causal_state<Store, Replica>;
-    using log_type = undo_log<Store, Replica>;
+
+    /// The undo log of a lent value, with the merge that writes to it. Only this constructor names that merge, so a
+    /// program that lends no value does not compile it.
+    struct log_type : undo_log<Store, Replica> {
+        explicit log_type(const Replica* updater) noexcept
+            : undo_log<Store, Replica>(updater), merge(&causal_value::merge_lent) {}
+
+        void (causal_value::*merge)(const Derived&);
+    };
 
     /// Returns the state, to be copied or encoded. If a part of it is lent, the update that has lent it fails.
     [[nodiscard]] const state_type& whole() const noexcept {
@@ -259,7 +267,6 @@ private:
     }
 
     void merge_lent(const Derived& other) {
-        if (loan_.refuses_change()) return;
         auto* const log = loan_.log();
         if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
         const Store& rows = other.state_.store();

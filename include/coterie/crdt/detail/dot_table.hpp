@@ -27,6 +27,7 @@
 #include <coterie/core/detail/row_index.hpp>
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/delta_events.hpp>
 #include <coterie/crdt/detail/dot_block.hpp>
@@ -167,7 +168,7 @@ public:
     /// to remove the rows that `mine` has not seen.
     void merge(const causal_context<Replica>& mine, const dot_table& other,
                const causal_context<Replica>& theirs) {
-        columns_.remove_lost(other.columns_, theirs, [this](row r) { remove_from_index(r); });
+        remove_lost_to(other.columns_, theirs);
         const std::size_t kept = rows();
         const auto added = columns_.add_since(mine, other.columns_);
         if (!added.empty()) index_added(added, rows() - kept);
@@ -207,7 +208,7 @@ public:
 
     private:
         friend class dot_table;
-        std::vector<std::pair<dot<Replica>, held<T>>> rows_;
+        coterie::detail::small_vector<std::pair<dot<Replica>, held<T>>, 0> rows_;
     };
     using taken_type = taken_rows;
     /// All of a table, as what was taken out.
@@ -221,9 +222,8 @@ public:
     /// Puts back what was taken out, and removes all of `events`.
     void put_back(taken_type&& taken, const causal_context<Replica>& events) {
         if (!events.empty()) {
-            std::vector<dot<Replica>> found;
-            collect_alive(events, found);
-            for (const dot<Replica>& d : found) erase(d);
+            remove_lost_to({}, events);
+            trim();
         }
         for (auto& [d, x] : taken.rows_) {
             if (!events.contains(d) && !is_alive(d)) insert(d, std::move(x));
@@ -390,6 +390,12 @@ private:
              d != doubles_.end() && d->key.first == code; ++d) {
             if (detail::is_same_key(x, columns_.value_of(d->at)) && !f(d->at)) return;
         }
+    }
+
+    /// Removes the rows that `theirs` has seen and that `other` lacks.
+    void remove_lost_to(const dot_columns<T, Replica>& other,
+                        const causal_context<Replica>& theirs) {
+        columns_.remove_lost(other, theirs, [this](row r) { remove_from_index(r); });
     }
 
     /// Takes a row out of the index, if it is there. Requires: the row is there still.

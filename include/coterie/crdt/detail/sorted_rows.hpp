@@ -7,9 +7,7 @@
 
 #include <cstddef>
 #include <optional>
-#include <type_traits>
 #include <utility>
-#include <vector>
 
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/copy_on_write.hpp>
@@ -101,7 +99,7 @@ public:
     /// Adds a row, unless its key is there. Returns: whether it was added.
     bool insert(Row&& x) {
         if (empty()) {
-            first_.push_back(std::move(x));
+            append(std::move(x));
             return true;
         }
         const place at = place_of(KeyOf()(x));
@@ -112,6 +110,7 @@ public:
 
     /// Adds a row at the end. Requires: its key is the largest.
     void append(Row&& x) {
+        first_.reserve(1);  // Most deltas have one row, and need no room for a second.
         if (!more_.has_value() && first_.size() < most_appended)
             return first_.push_back(std::move(x));
         tail& rest = more();
@@ -141,17 +140,17 @@ public:
     std::optional<Row> take(const Key& key) {
         const place at = place_of(key);
         if (!is_at(at, key)) return std::nullopt;
-        chunk& c = chunk_at(at.chunk);
-        std::optional<Row> taken(std::move(c[at.row]));
-        c.erase(c.begin() + static_cast<std::ptrdiff_t>(at.row));
-        if (more_.has_value()) more_.edit().size -= 1;
-        if (c.empty()) release(at.chunk);
+        std::optional<Row> taken(std::move(chunk_at(at.chunk)[at.row]));
+        erase_at(at);
         return taken;
     }
     /// Removes the row of a key. Returns: whether it was there.
     template <class Key>
     bool erase(const Key& key) {
-        return take(key).has_value();
+        const place at = place_of(key);
+        if (!is_at(at, key)) return false;
+        erase_at(at);
+        return true;
     }
 
     /// Removes the rows for which `is_out(row)`. Complexity: linear.
@@ -220,7 +219,7 @@ public:
     /// Returns equal rows that share all chunks but the first with these, until either changes.
     [[nodiscard]] sorted_rows share() const {
         sorted_rows same;
-        same.first_ = chunk(first_);  // For an assignment g++ 12 warns of a null pointer.
+        same.first_ = first_;
         if (more_.has_value()) same.more_ = more_.share();
         return same;
     }
@@ -247,8 +246,8 @@ public:
 
 private:
     /// A boxed row does not move with its chunk, so the one row of a delta can be inline.
-    using chunk =
-        std::conditional_t<is_boxed<Row>, coterie::detail::small_vector<Row, 1>, std::vector<Row>>;
+    using chunk = coterie::detail::small_vector<Row, is_boxed<Row> ? 1 : 0>;
+    using chunk_list = coterie::detail::small_vector<chunk, 0>;
     static constexpr std::size_t most_in_chunk = 128;
     /// Appending leaves room in each chunk for later insertions.
     static constexpr std::size_t most_appended = most_in_chunk / 4 * 3;
@@ -260,8 +259,8 @@ private:
 
     /// The chunks after the first one.
     struct tail {
-        std::vector<chunk> chunks;  // none is empty
-        std::size_t size;           // rows in all, those of the first chunk as well
+        chunk_list chunks;  // none is empty
+        std::size_t size;   // rows in all, those of the first chunk as well
     };
 
     [[nodiscard]] std::size_t chunks() const noexcept {
@@ -310,16 +309,23 @@ private:
 
     void insert_at(const place& at, Row&& x) {
         chunk& c = chunk_at(at.chunk);
-        c.insert(c.begin() + static_cast<std::ptrdiff_t>(at.row), std::move(x));
+        c.insert(c.begin() + at.row, std::move(x));
         if (more_.has_value()) more_.edit().size += 1;
         if (c.size() <= most_in_chunk) return;
-        std::vector<chunk>& after = more().chunks;
-        const auto middle = c.begin() + static_cast<std::ptrdiff_t>(c.size() / 2);
+        chunk_list& after = more().chunks;
+        const auto middle = c.begin() + c.size() / 2;
         chunk upper;
         upper.reserve(c.size() - c.size() / 2);
         for (auto row = middle; row != c.end(); ++row) upper.push_back(std::move(*row));
         c.erase(middle, c.end());
-        after.insert(after.begin() + static_cast<std::ptrdiff_t>(at.chunk), std::move(upper));
+        after.insert(after.begin() + at.chunk, std::move(upper));
+    }
+
+    void erase_at(const place& at) {
+        chunk& c = chunk_at(at.chunk);
+        c.erase(c.begin() + at.row);
+        if (more_.has_value()) more_.edit().size -= 1;
+        if (c.empty()) release(at.chunk);
     }
 
     /// Removes an empty chunk.
@@ -329,10 +335,10 @@ private:
                 more_ = {};
                 return;
             }
-            first_ = std::move(more().chunks.front());
+            first_ = std::move(more().chunks[0]);
             i = 1;
         }
-        more().chunks.erase(more().chunks.begin() + static_cast<std::ptrdiff_t>(i) - 1);
+        more().chunks.erase(more().chunks.begin() + i - 1);
     }
 
     template <class Same>
