@@ -63,25 +63,6 @@ private:
 template <class Store>
 concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
 
-/// Appends the dots of the rows whose events are in a set. The rows lie in the order of their dots; `from(dot)` is the
-/// first one that is not before a dot. Complexity: a search for each range, or linear.
-template <class Rows, class From, replica_name Replica>
-void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& events,
-                  std::vector<dot<Replica>>& dots) {
-    if (events.range_count() > rows.size()) {
-        for (const auto& x : rows) {
-            if (events.contains(x.at)) dots.push_back(x.at);
-        }
-        return;
-    }
-    events.for_each_range([&](const dot_range<Replica>& r) {
-        for (auto x = from(dot<Replica>{r.replica, r.first});
-             x != rows.end() && x->at.replica == r.replica && x->at.counter <= r.last; ++x) {
-            dots.push_back(x->at);
-        }
-    });
-}
-
 /// Rows sorted by a key, each key once, in one array: for where there are few. Its functions are those of sorted_rows,
 /// which is for many.
 template <class Row, class KeyOf>
@@ -226,9 +207,19 @@ public:
     /// Appends those of some events that are alive, in order.
     void collect_alive(const causal_context<Replica>& events,
                        std::vector<dot<Replica>>& alive) const {
-        collect_rows(
-            entries_, [this](const dot<Replica>& d) { return entries_.lower_bound(d); }, events,
-            alive);
+        if (events.range_count() > entries_.size()) {
+            for (const entry& e : entries_) {
+                if (events.contains(e.at)) alive.push_back(e.at);
+            }
+            return;
+        }
+        events.for_each_range([&](const dot_range<Replica>& r) {
+            for (auto e = entries_.lower_bound(dot<Replica>{r.replica, r.first});
+                 e != entries_.end() && e->at.replica == r.replica && e->at.counter <= r.last;
+                 ++e) {
+                alive.push_back(e->at);
+            }
+        });
     }
 
     /// Removes those of some entries that `other` has not, and calls `f(dot)` for each of them. Requires: they are in

@@ -16,29 +16,11 @@
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/delta_events.hpp>
+#include <coterie/crdt/detail/dot_index.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
-
-/// Under which key a dot is: the address of that key's entry. So it is one type for all stores of the same replicas, and
-/// compiled once.
-template <replica_name Replica>
-struct dot_under_key {
-    dot<Replica> at;
-    const void* under;
-};
-
-/// Sorts by key, and the dots of a key in their order. `is_before(a, b)` compares the keys of two entries. If it is null,
-/// only the dots count.
-template <replica_name Replica>
-void sort_by_key(std::vector<dot_under_key<Replica>>& dots,
-                 bool (*is_before)(const void*, const void*)) {
-    std::sort(dots.begin(), dots.end(), [is_before](const auto& a, const auto& b) {
-        return is_before == nullptr || a.under == b.under ? a.at < b.at
-                                                          : is_before(a.under, b.under);
-    });
-}
 
 /// Whether a dot is there twice.
 template <replica_name Replica>
@@ -53,75 +35,6 @@ template <replica_name Replica>
     }
     return std::adjacent_find(dots.begin(), dots.end()) != dots.end();
 }
-
-/// Finds the key that a dot is under, once it is built. A copy is not built.
-template <replica_name Replica>
-class dot_index {
-public:
-    dot_index() = default;
-    dot_index(const dot_index&) noexcept {}
-    dot_index(dot_index&&) noexcept = default;
-    dot_index& operator=(const dot_index& other) noexcept {
-        if (this != &other) forget();
-        return *this;
-    }
-    dot_index& operator=(dot_index&&) noexcept = default;
-    ~dot_index() = default;
-
-    /// An index without dots counts as not built, since it costs nothing to build again.
-    [[nodiscard]] bool is_built() const noexcept { return !events_.empty(); }
-    void forget() noexcept { events_.clear(); }
-
-    void build(std::vector<dot_under_key<Replica>> all) {
-        sort_by_key(all, nullptr);
-        // The move of a replica's name may throw, and a part of an index would count as built.
-        decltype(events_) whole;
-        for (auto& x : all) whole.append(std::move(x));
-        events_ = std::move(whole);
-    }
-
-    /// The entry that a dot is under, or null.
-    [[nodiscard]] const void* find(const dot<Replica>& d) const {
-        const dot_under_key<Replica>* const x = events_.find(d);
-        return x == nullptr ? nullptr : x->under;
-    }
-    void insert(const dot<Replica>& d, const void* under) { events_.insert({d, under}); }
-    void erase(const dot<Replica>& d) { events_.erase(d); }
-    /// Erases those of some events that are under a key.
-    void erase(const causal_context<Replica>& events, const void* under) {
-        std::vector<dot<Replica>> out;
-        collect(events, out);
-        for (const dot<Replica>& d : out) {
-            if (find(d) == under) erase(d);
-        }
-    }
-    void collect(const causal_context<Replica>& events, std::vector<dot<Replica>>& alive) const {
-        collect_rows(
-            events_, [this](const dot<Replica>& d) { return events_.lower_bound(d); }, events,
-            alive);
-    }
-
-    /// A change to the index: where it does not come to its end, the index is forgotten.
-    struct change {
-        explicit change(dot_index& i) noexcept : index(i) {}
-        change(const change&) = delete;
-        change& operator=(const change&) = delete;
-        ~change() {
-            if (!is_complete) index.forget();
-        }
-        dot_index& index;
-        bool is_complete = false;
-    };
-
-private:
-    struct dot_of {
-        const dot<Replica>& operator()(const dot_under_key<Replica>& x) const noexcept {
-            return x.at;
-        }
-    };
-
-    sorted_rows<dot_under_key<Replica>, dot_of> events_;
-};
 
 /// A store for each key. A regular type; keys with an empty store are not there.
 ///
@@ -208,9 +121,9 @@ public:
     /// throws, nothing is lost.
     void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
         if (!index_.is_built()) return;
-        typename dot_index<Replica>::change change(index_);
+        typename index_type::change change(index_);
         index_.erase(events, at);
-        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, at); });
+        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *at); });
         change.is_complete = true;
     }
 
@@ -263,6 +176,7 @@ public:
     }
     /// Gives empty stores their first key. Returns: its store, to be filled.
     [[nodiscard]] Store& start(const Key& key) {
+        index_.forget();
         row first = make_row(key, Store());
         Store& store = edit(*first);
         entries_.append(std::move(first));
@@ -334,11 +248,11 @@ public:
         if (index_.is_built() && events.was_last_known()) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
-        typename dot_index<Replica>::change change(index_);
+        typename index_type::change change(index_);
         const bool is_merged = own.store().merge_delta(read(theirs), events);
         if (is_merged && index_.is_built()) {
             events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
-            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
+            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *own.get()); });
         }
         change.is_complete = true;
         return is_merged;
@@ -351,12 +265,12 @@ public:
             return;
         }
         more.index_.forget();
-        typename dot_index<Replica>::change change(index_);
+        typename index_type::change change(index_);
         more.entries_.for_each_mutable([&](row& e) {
             row* const own = entries_.find(key_in(*e));
             if (index_.is_built()) {
                 const entry* const under = own == nullptr ? &*e : &**own;
-                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
+                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *under); });
             }
             if (own != nullptr) edit(**own).absorb(std::move(edit(*e)));
         });
@@ -421,7 +335,7 @@ public:
             entry* const at = place_for(std::move(e.first));
             if (index_.is_built()) {
                 taken_type::read(e).for_each_dot([&](const dot<Replica>& d) {
-                    if (!events.contains(d)) index_.insert(d, at);
+                    if (!events.contains(d)) index_.insert(d, *at);
                 });
             }
             edit(*at).put_back(std::move(taken_type::edit(e)), events);
@@ -503,13 +417,14 @@ public:
 
     /// A dot that is in both, under different keys or with different values.
     [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other) const {
-        dot_index<Replica> built;
+        index_type built;
         if (!index_.is_built()) build(built);
         return find_conflict(other, index_.is_built() ? index_ : built);
     }
     /// The same, where `all` has the dots of the outermost store. So an inner one needs no index.
-    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other,
-                                                            const dot_index<Replica>& all) const {
+    template <class OuterEntry>
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(
+        const keyed_stores& other, const dot_index<OuterEntry, Replica>& all) const {
         std::optional<dot<Replica>> found;
         const Store none;
         for (const row& e : other.entries_) {
@@ -573,6 +488,9 @@ public:
     }
 
 private:
+    using index_type = dot_index<entry, Replica>;
+    using located_dot = typename index_type::located_dot;
+
     static constexpr bool is_nested = requires { typename Store::inner_type; };
 
     struct key_of {
@@ -590,8 +508,8 @@ private:
     }
 
     /// Makes an index of all dots.
-    void build(dot_index<Replica>& index) const {
-        std::vector<dot_under_key<Replica>> all;
+    void build(index_type& index) const {
+        std::vector<located_dot> all;
         for (const row& e : entries_) {
             read(*e).for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
         }
@@ -603,16 +521,16 @@ private:
     template <class F>
     void for_each_key_of(std::span<const dot<Replica>> seen, F&& f) {
         prepare_to_find_events();
-        std::vector<dot_under_key<Replica>> rows;
+        std::vector<located_dot> rows;
         rows.reserve(seen.size());
         for (const dot<Replica>& d : seen) rows.push_back({d, index_.find(d)});
-        sort_by_key(rows, [](const void* a, const void* b) {
-            return detail::is_less_value(key_in(*static_cast<const entry*>(a)),
-                                         key_in(*static_cast<const entry*>(b)));
+        std::sort(rows.begin(), rows.end(), [](const located_dot& a, const located_dot& b) {
+            if (a.under == b.under) return a.at < b.at;
+            return detail::is_less_value(key_in(*a.under), key_in(*b.under));
         });
         std::vector<dot<Replica>> dots;
         for (auto r = rows.begin(); r != rows.end();) {
-            const auto* const under = static_cast<const entry*>(r->under);
+            const entry* const under = r->under;
             dots.clear();
             for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
             // The index has const pointers only because a const store can build one too.
@@ -643,7 +561,7 @@ private:
     }
 
     sorted_rows<row, key_of> entries_;
-    dot_index<Replica> index_;
+    index_type index_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
