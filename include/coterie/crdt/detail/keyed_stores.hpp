@@ -18,6 +18,7 @@
 #include <coterie/crdt/detail/delta_events.hpp>
 #include <coterie/crdt/detail/dot_index.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
+#include <coterie/crdt/detail/key_cache.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -91,13 +92,18 @@ public:
         for (const row& e : entries_) read(*e).for_each_dot(f);
     }
 
-    [[nodiscard, gnu::flatten]] const entry* find_entry(const Key& key) const {
+    [[nodiscard]] const entry* find_entry(const Key& key) const {
+        if (const entry* const cached = cache_.find(key)) return cached;
         const row* const e = entries_.find(key);
         return e == nullptr ? nullptr : &**e;
     }
+    /// Finds an entry for a change. Only changes fill the cache, because several threads may read a map at once.
     [[nodiscard]] place find_entry(const Key& key) {
+        if (entry* const cached = cache_.find(key)) return cached;
         row* const e = entries_.find(key);
-        return e == nullptr ? nullptr : &**e;
+        if (e == nullptr) return nullptr;
+        cache_.insert(**e, entries_);
+        return &**e;
     }
     [[nodiscard]] const Store* find(const Key& key) const {
         const entry* const e = find_entry(key);
@@ -107,15 +113,18 @@ public:
     /// The place of a key. One that is not there gets an empty store: to be filled, or given to `settle`.
     template <class K>
     [[nodiscard]] place place_for(K&& key) {
-        if (row* const e = entries_.find(value_in(key))) return &**e;
+        if (entry* const found = find_entry(value_in(key))) return found;
         row added = make_row(std::forward<K>(key), Store());
         entry* const at = &*added;
         entries_.insert(std::move(added));
+        cache_.insert(*at, entries_);
         return at;
     }
     /// Removes the key at a place, if its store is empty.
     void settle(place at) {
-        if (read(*at).is_empty()) entries_.erase(key_in(*at));
+        if (!read(*at).is_empty()) return;
+        cache_.erase(*at);
+        entries_.erase(key_in(*at));
     }
     /// Tells that the store at a place is about to change: of `events`, just `alive` will be in it. Where this
     /// throws, nothing is lost.
@@ -155,7 +164,9 @@ public:
             if (row* const e = entries_.find(key)) unshare(**e);
         }
         std::optional<row> taken = entries_.take(key);
-        if (index_.is_built() && taken.has_value()) {
+        if (!taken.has_value()) return taken;
+        cache_.erase(**taken);
+        if (index_.is_built()) {
             read(**taken).for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
         }
         return taken;
@@ -164,6 +175,7 @@ public:
     /// Sets the stores of some keys, by moving.
     void replace(keyed_stores&& more) {
         index_.forget();
+        more.forget_places();
         entries_.join(std::move(more.entries_),
                       [](row& own, row&& x) { own->second = std::move(x->second); });
     }
@@ -200,7 +212,7 @@ public:
     }
 
     void clear() noexcept {
-        index_.forget();
+        forget_places();
         entries_.clear();
     }
 
@@ -264,7 +276,7 @@ public:
             *this = std::move(more);
             return;
         }
-        more.index_.forget();
+        more.forget_places();
         typename index_type::change change(index_);
         more.entries_.for_each_mutable([&](row& e) {
             row* const own = entries_.find(key_in(*e));
@@ -307,7 +319,7 @@ public:
             const Store* const beside = other.find(key_in(e));
             edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
                                 dot_function<Replica>(forget));
-            if (read(e).is_empty()) entries_.erase(key_in(e));
+            settle(&e);
         });
     }
 
@@ -316,7 +328,7 @@ public:
     /// All of a store, as what was taken out.
     static taken_type all_of(keyed_stores&& store) {
         store.unshare();
-        store.index_.forget();
+        store.forget_places();
         if constexpr (std::same_as<taken_type, keyed_stores>) {
             return std::move(store);
         } else {
@@ -371,7 +383,7 @@ public:
     /// Calls `f(entry)` for all entries, to be moved from.
     template <class F>
     void for_each_mutable(F&& f) {
-        index_.forget();
+        forget_places();
         entries_.for_each_mutable([&f](row& e) { f(*e); });
     }
 
@@ -538,8 +550,18 @@ private:
         }
     }
 
+    /// Drops all pointers to the entries, before these are freed or moved away.
+    void forget_places() noexcept {
+        index_.forget();
+        cache_.clear();
+    }
+
     void erase_empty() {
-        entries_.erase_if([](const row& e) { return read(*e).is_empty(); });
+        entries_.erase_if([this](const row& e) {
+            const bool is_empty = read(*e).is_empty();
+            if (is_empty) cache_.erase(*e);
+            return is_empty;
+        });
     }
 
     /// Removes all rows whose events are in a set.
@@ -560,8 +582,10 @@ private:
         }
     }
 
-    sorted_rows<row, key_of> entries_;
+    // These two come first, so that an assignment drops their pointers before the copy of an entry can throw.
     index_type index_;
+    key_cache<Key, entry> cache_;
+    sorted_rows<row, key_of> entries_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail
