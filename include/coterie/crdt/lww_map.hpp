@@ -17,6 +17,7 @@
 #include <concepts>
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
@@ -74,12 +75,12 @@ public:
 
     /// Assigns a value, unless the key has a later assignment. Returns: the delta, in any case.
     lww_map assign(const Replica& r, Timestamp timestamp, Key key, Value v) {
-        return write({std::move(key), std::move(timestamp), r, std::move(v)});
+        return write(row{std::move(key), std::move(timestamp), r, std::move(v)});
     }
 
     /// Removes a key, unless it has a later assignment. Returns: the delta, in any case.
     lww_map remove(const Replica& r, Timestamp timestamp, Key key) {
-        return write({std::move(key), std::move(timestamp), r, std::nullopt});
+        return write(row{std::move(key), std::move(timestamp), r, std::nullopt});
     }
 
     /// Returns a timestamp with which a change replaces the key's last assignment or remove: `now`, unless a clock
@@ -227,17 +228,33 @@ private:
         return theirs == nullptr || is_before(detail::value_in(*theirs), detail::value_in(x));
     }
 
-    void put(held_row x) {
+    /// Takes an assignment, unless the key has a later one. If a copy throws, nothing changes.
+    template <class Row>
+    void put(Row&& x) {
         const std::size_t count = count_of(x);
         held_row* const before = rows_.find(key_of()(x));
         if (!is_news(x, before)) return;
         if (before == nullptr) {
-            rows_.insert(std::move(x));
+            rows_.insert(held_row(std::forward<Row>(x)));
         } else {
-            alive_ -= count_of(*before);
-            *before = std::move(x);
+            const std::size_t replaced = count_of(*before);
+            overwrite(*before, std::forward<Row>(x));
+            alive_ -= replaced;
         }
         alive_ += count;
+    }
+
+    static void overwrite(held_row& before, held_row&& x) noexcept { before = std::move(x); }
+    static void overwrite(held_row& before, const held_row& x) {
+        if constexpr (std::same_as<Key, std::string> && std::same_as<held_row, row>) {
+            // Equal strings are identical, so the row keeps its key. Other equal keys may differ, as 0.0 and -0.0 do.
+            row copy{{}, x.timestamp, x.writer, x.value};
+            before.timestamp = std::move(copy.timestamp);
+            before.writer = std::move(copy.writer);
+            before.value = std::move(copy.value);
+        } else {
+            before = held_row(x);
+        }
     }
 
     void keep_replaced(const lww_map& delta, detail::journal<lww_map>& done) const {
@@ -260,11 +277,11 @@ private:
         }
     }
 
-    lww_map write(row x) {
+    lww_map write(held_row&& x) {
         lww_map delta;
-        delta.put(x);
-        this->record_merge(delta);
-        put(std::move(x));
+        delta.alive_ += count_of(x);
+        delta.rows_.append(std::move(x));
+        merge(delta);
         return delta;
     }
 
@@ -278,6 +295,10 @@ template <sorted_key Key, register_value Value, std::totally_ordered Timestamp,
           causality::replica_name Replica>
 void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;
+    if (other.rows() == 1) {
+        this->record_merge(other);
+        return put(other.rows_.front());
+    }
     // The copies that may throw are before all changes.
     lww_map news = other.delta_since(*this);
     this->record(news);

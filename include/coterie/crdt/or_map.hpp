@@ -466,8 +466,7 @@ void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found
     own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
 
     if (auto* const log = this->log()) log->keep(std::move(taken));
-    own.store().erase_all(events);
-    own.store().insert(event, std::forward<V>(value));
+    own.store().replace(old, event, std::forward<V>(value));
     this->know(event);
 }
 

@@ -170,6 +170,16 @@ public:
         entries_.insert(entry{d, std::move(value)});
     }
 
+    /// Puts a value in the place of the entries `old`, which may be this store. Requires: the dot is not there.
+    void replace(const dot_values& old, const dot<Replica>& d, held<V>&& value) {
+        if (old.entries_.size() == entries_.size()) {
+            entries_.clear();
+        } else {
+            for (const entry& e : old.entries_) entries_.erase(e.at);
+        }
+        entries_.insert(entry{d, std::move(value)});
+    }
+
     void clear() noexcept { entries_.clear(); }
 
     /// What is to be added is copied first; then nothing is but moved.
