@@ -32,6 +32,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/environment.hpp>
+#include <coterie/core/detail/printer.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -456,3 +457,19 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 #endif
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
+
+template <>
+struct coterie::detail::printer<coterie::causality::clock_interval> {
+    static void write(auto& out, const causality::clock_interval& x) {
+        out("[", x.earliest.time_since_epoch().count(), "ns, ", x.latest.time_since_epoch().count(),
+            "ns] ", x.status);
+    }
+};
+
+template <>
+struct coterie::detail::printer<coterie::causality::clock_error_bound> {
+    static void write(auto& out, const causality::clock_error_bound& x) {
+        out(x.status, ", max_error=", x.max_error.count(),
+            "ns, drift_per_second=", x.drift_per_second.count(), "ns");
+    }
+};

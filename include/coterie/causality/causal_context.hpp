@@ -28,6 +28,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -390,5 +391,23 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
             cloud.push_back({std::move(replica), before + distance, before + distance + more});
         }
         c.cloud = decltype(c.cloud)(std::move(cloud));
+    }
+};
+
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::dot_range<Replica>> {
+    static void write(can_print<Replica> auto& out, const causality::dot_range<Replica>& x) {
+        out(x.replica, ":", x.first);
+        if (x.last != x.first) out("-", x.last);
+    }
+};
+
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::causal_context<Replica>> {
+    static void write(can_print<Replica> auto& out, const causality::causal_context<Replica>& x) {
+        out("{");
+        const char* separator = "";
+        x.for_each_range([&](const auto& range) { out(std::exchange(separator, ", "), range); });
+        out("}");
     }
 };

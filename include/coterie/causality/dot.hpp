@@ -13,6 +13,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/bits.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/text.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -44,5 +45,14 @@ struct std::hash<coterie::causality::dot<Replica>> {
     constexpr std::size_t operator()(const coterie::causality::dot<Replica>& d) const noexcept {
         return static_cast<std::size_t>(coterie::detail::mix64(std::hash<Replica>()(d.replica) +
                                                                coterie::detail::mix64(d.counter)));
+    }
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::dot<Replica>> {
+    static void write(can_print<Replica> auto& out, const causality::dot<Replica>& x) {
+        out(x.replica, ":", x.counter);
     }
 };

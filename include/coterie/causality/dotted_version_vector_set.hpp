@@ -29,6 +29,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -241,5 +242,14 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
             x.servers_.push_back({std::move(replica), counter, std::move(values)});
         }
         return r.result(std::move(x));
+    }
+};
+
+template <class Value, class Replica>
+struct coterie::detail::printer<coterie::causality::dotted_version_vector_set<Value, Replica>> {
+    template <class Writer>
+        requires can_print<Writer, std::vector<Value>> && can_print<Writer, Replica>
+    static void write(Writer& out, const causality::dotted_version_vector_set<Value, Replica>& x) {
+        out(x.values(), " at ", x.context());
     }
 };

@@ -25,6 +25,7 @@
 
 #include <coterie/causality/clock_error.hpp>
 #include <coterie/causality/lamport_timestamp.hpp>  // IWYU pragma: export
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/expected.hpp>
 
@@ -155,3 +156,8 @@ inline expected<std::uint64_t, clock_errc> detail::basic_atomic_lamport_clock<Sh
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
+
+template <>
+struct coterie::detail::printer<coterie::causality::lamport_clock> {
+    static void write(auto& out, const causality::lamport_clock& x) { out(x.time()); }
+};

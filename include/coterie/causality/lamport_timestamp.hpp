@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <utility>
 
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -42,5 +43,15 @@ struct coterie::codec<coterie::causality::lamport_timestamp<Replica>> {
         x.time = r.varint();
         x.replica = r.value<Replica>();
         return r.result(std::move(x));
+    }
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::lamport_timestamp<Replica>> {
+    static void write(can_print<Replica> auto& out,
+                      const causality::lamport_timestamp<Replica>& x) {
+        out(x.time, "@", x.replica);
     }
 };

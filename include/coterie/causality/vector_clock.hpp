@@ -26,6 +26,7 @@
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -105,3 +106,7 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
         return clock(std::move(*events));
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::causality::vector_clock<T...>>
+    : printed_as<printed_shape::map> {};

@@ -29,6 +29,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/detail/last_resort.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 
@@ -154,3 +155,7 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
         return v;
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::causality::version_vector<T...>>
+    : printed_as<printed_shape::map> {};

@@ -26,6 +26,7 @@
 
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
@@ -250,3 +251,7 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
         return r.result(crdt::detail::quota_move<Replica>{std::move(from), std::move(to)});
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::bounded_counter<T...>>
+    : printed_as<printed_shape::crdt_value> {};

@@ -17,6 +17,7 @@
 #include <utility>
 
 #include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -135,3 +136,13 @@ struct codec<Register> {
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::max_register<T...>>
+    : printed_as<printed_shape::crdt_value> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::min_register<T...>>
+    : printed_as<printed_shape::crdt_value> {};

@@ -12,6 +12,7 @@
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529.
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/nothing.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
@@ -100,3 +101,11 @@ protected:
 }  // namespace detail
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::ew_flag<T...>>
+    : printed_as<printed_shape::crdt_flag> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::dw_flag<T...>>
+    : printed_as<printed_shape::crdt_flag> {};

@@ -22,6 +22,7 @@
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
@@ -169,3 +170,9 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
         return c;
     }
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::g_counter<T...>>
+    : printed_as<printed_shape::crdt_value> {};

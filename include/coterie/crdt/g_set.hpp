@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
@@ -281,3 +282,13 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
         return r.result(std::move(x));
     }
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::g_set<T...>>
+    : printed_as_range<printed_shape::crdt_set> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::two_phase_set<T...>>
+    : printed_as<printed_shape::crdt_set> {};

@@ -25,6 +25,7 @@
 #include <coterie/core/detail/boxed.hpp>
 #include <coterie/core/detail/content_count.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/journal.hpp>
@@ -346,3 +347,7 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         return r.result(std::move(m));
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::lww_map<T...>>
+    : printed_as<printed_shape::crdt_map> {};

@@ -25,6 +25,7 @@
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/boxed.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -160,3 +161,9 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
         return r.result(std::move(x));
     }
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::lww_register<T...>>
+    : printed_as<printed_shape::crdt_value> {};

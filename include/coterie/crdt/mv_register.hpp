@@ -19,6 +19,7 @@
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
@@ -82,3 +83,9 @@ public:
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::mv_register<T...>>
+    : printed_as<printed_shape::crdt_values> {};

@@ -36,6 +36,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -481,3 +482,7 @@ template <class Key, class Value, class Replica>
 struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
     : crdt::detail::counter_map_codec<crdt::or_map<Key, Value, Replica>,
                                       typename crdt::detail::innermost<Value>::type> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::or_map<T...>> : printed_as<printed_shape::crdt_map> {
+};

@@ -23,6 +23,7 @@
 #include <coterie/causality/causal_context.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
@@ -152,3 +153,9 @@ private:
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::or_set<T...>>
+    : printed_as_range<printed_shape::crdt_set> {};

@@ -17,6 +17,7 @@
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
@@ -161,3 +162,9 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
         return r.result(std::move(c));
     }
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::pn_counter<T...>>
+    : printed_as<printed_shape::crdt_value> {};

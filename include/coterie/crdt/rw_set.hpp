@@ -24,6 +24,7 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/dot_store.hpp>
@@ -216,3 +217,9 @@ private:
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::rw_set<T...>> : printed_as<printed_shape::crdt_set> {
+};

@@ -15,6 +15,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/sharing.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id {
@@ -121,3 +122,14 @@ private:
 using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by_threads>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::id
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <>
+struct coterie::detail::printer<coterie::id::worker_lease> {
+    static void write(auto& out, const id::worker_lease& x) {
+        out("worker ", x.worker, ", fencing token ", x.fencing_token);
+        if (x.expires != decltype(x.expires)::max())
+            out(", until ", x.expires.time_since_epoch().count(), "ns");
+    }
+};

@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/placement/node.hpp>
 
@@ -101,3 +102,10 @@ inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement
+
+template <>
+struct coterie::detail::printer<coterie::placement::moved_range> {
+    static void write(auto& out, const placement::moved_range& x) {
+        out("[", x.first, ", ", x.last, "] from node ", x.from, " to node ", x.to);
+    }
+};

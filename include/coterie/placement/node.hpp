@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/placement/token.hpp>
@@ -95,3 +96,13 @@ inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> node
 }  // namespace detail
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::placement
+
+template <>
+struct coterie::detail::printer<coterie::placement::node> {
+    static void write(auto& out, const placement::node& x) {
+        out(x.name, " (weight ", x.weight);
+        if (!x.zone.empty()) out(", zone ", x.zone);
+        if (!x.rack.empty()) out(", rack ", x.rack);
+        out(")");
+    }
+};

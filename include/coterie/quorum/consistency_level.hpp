@@ -24,6 +24,7 @@
 #include <span>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/node_set.hpp>
@@ -310,3 +311,17 @@ constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> re
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum
+
+template <>
+struct coterie::detail::printer<coterie::quorum::level_at> {
+    static void write(auto& out, const quorum::level_at& x) {
+        out(x.level, " in data centre ", x.datacenter);
+    }
+};
+
+template <>
+struct coterie::detail::printer<coterie::quorum::level_miss> {
+    static void write(auto& out, const quorum::level_miss& x) {
+        out("read ", x.read, " misses write ", x.write);
+    }
+};

@@ -25,6 +25,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/node_set.hpp>
@@ -494,3 +495,8 @@ COTERIE_DETAIL_CONSTEXPR std::vector<expression> numbered_nodes(std::string_view
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum
+
+template <>
+struct coterie::detail::printer<coterie::quorum::expression> {
+    static void write(auto& out, const quorum::expression& x) { out(x.to_string()); }
+};

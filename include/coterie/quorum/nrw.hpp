@@ -19,6 +19,7 @@
 #include <type_traits>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/core/text.hpp>  // IWYU pragma: export
 #include <coterie/quorum/at_least.hpp>
@@ -452,3 +453,12 @@ constexpr void finding::append_to(Out& out) const {
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum
+
+template <>
+struct coterie::detail::printer<coterie::quorum::findings> : printed_as_range<printed_shape::list> {
+};
+
+template <>
+struct coterie::detail::printer<coterie::quorum::nrw> {
+    static void write(auto& out, const quorum::nrw& x) { out("N=", x.n, ", R=", x.r, ", W=", x.w); }
+};

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/quorum/analysis.hpp>
 #include <coterie/quorum/cheapest.hpp>
@@ -249,3 +250,10 @@ COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const qu
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum
+
+template <>
+struct coterie::detail::printer<coterie::quorum::quorum_system> {
+    static void write(auto& out, const quorum::quorum_system& x) {
+        out("reads ", x.reads(), ", writes ", x.writes());
+    }
+};

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <span>
 
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/quorum/node_set.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -166,3 +167,18 @@ private:
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::quorum
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <>
+struct coterie::detail::printer<coterie::quorum::count_of> {
+    static void write(auto& out, const quorum::count_of& x) { out(x.needed, " of ", x.nodes); }
+};
+
+template <class Rule>
+struct coterie::detail::printer<coterie::quorum::tally<Rule>> {
+    static void write(auto& out, const quorum::tally<Rule>& x) {
+        out(x.state(), ": answered ", x.answers(), ", failed ", x.failures(), ", pending ",
+            x.pending());
+    }
+};

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <coterie/causality/hybrid_timestamp.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
@@ -76,3 +77,9 @@ struct coterie::codec<coterie::replication::last_writer_wins<T>> {
         return r.result(std::move(x));
     }
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::replication::last_writer_wins<T...>>
+    : printed_as<printed_shape::crdt_value> {};

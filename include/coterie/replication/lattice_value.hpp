@@ -17,6 +17,7 @@
 
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
@@ -111,5 +112,15 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.state_ = r.value<State>();
         return r.result(std::move(x));
+    }
+};
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class State, class Update>
+struct coterie::detail::printer<coterie::replication::lattice_value<State, Update>> {
+    static void write(can_print<State> auto& out,
+                      const replication::lattice_value<State, Update>& x) {
+        out(x.state());
     }
 };

@@ -16,6 +16,7 @@
 #include <coterie/causality/dotted_version_vector_set.hpp>
 #include <coterie/causality/hybrid_timestamp.hpp>
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/hash_key.hpp>
@@ -128,3 +129,9 @@ struct coterie::codec<coterie::replication::siblings<T>> {
         return r.result(std::move(x));
     }
 };
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class... T>
+struct coterie::detail::printer<coterie::replication::siblings<T...>>
+    : printed_as<printed_shape::crdt_values> {};

@@ -11,6 +11,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
 #include <coterie/retry/deadline.hpp>
@@ -149,3 +150,14 @@ retry_environment(Clock&, Sleeper&, Random&, Rest&...)
 #endif
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
+
+template <class E>
+struct coterie::detail::printer<coterie::retry::retry_error<E>> {
+    static void write(auto& out, const retry::retry_error<E>& x) {
+        // Without an attempt, the error is only a placeholder.
+        if (x.attempts == 0) return out(x.reason, " before the first attempt");
+        put_error(out, x.error);
+        out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
+            x.may_be_done ? "; may be done)" : ")");
+    }
+};

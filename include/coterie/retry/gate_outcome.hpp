@@ -9,6 +9,7 @@
 #include <optional>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/error.hpp>
 
@@ -79,3 +80,12 @@ struct gate_error {
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry
+
+// --- details ---------------------------------------------------------------------------------------
+
+template <class E>
+struct coterie::detail::printer<coterie::retry::gate_error<E>> {
+    static void write(auto& out, const retry::gate_error<E>& x) {
+        x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
+    }
+};

@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_key.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
@@ -223,4 +224,9 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
         }
         return r.result(std::move(x));
     }
+};
+
+template <>
+struct coterie::detail::printer<coterie::retry::sequence_number> {
+    static void write(auto& out, const retry::sequence_number& x) { out(x.epoch, ":", x.sequence); }
 };

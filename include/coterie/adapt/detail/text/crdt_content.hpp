@@ -5,32 +5,28 @@
 
 #include <string_view>
 
-#include <coterie/adapt/detail/text/compiler_names.hpp>
+#include <coterie/core/detail/printer.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
-concept crdt_map = library_type<T, "crdt::lww_map", "crdt::or_map">;
+concept crdt_map = has_shape<T, printed_shape::crdt_map>;
 
 template <class T>
-concept crdt_set =
-    library_type<T, "crdt::g_set", "crdt::two_phase_set", "crdt::or_set", "crdt::rw_set">;
+concept crdt_set = has_shape<T, printed_shape::crdt_set>;
 
 /// Returns a number, or for a register a pointer that is null while it is unset.
-template <library_type<"crdt::g_counter", "crdt::pn_counter", "crdt::bounded_counter",
-                       "crdt::lww_register", "crdt::max_register", "crdt::min_register",
-                       "replication::last_writer_wins">
-              T>
+template <has_shape<printed_shape::crdt_value> T>
 auto crdt_content(const T& x) {
     return x.value();
 }
 
-template <library_type<"crdt::ew_flag", "crdt::dw_flag"> T>
+template <has_shape<printed_shape::crdt_flag> T>
 bool crdt_content(const T& x) {
     return x.is_enabled();
 }
 
-template <library_type<"crdt::mv_register", "replication::siblings"> T>
+template <has_shape<printed_shape::crdt_values> T>
 auto crdt_content(const T& x) {
     return x.values();
 }

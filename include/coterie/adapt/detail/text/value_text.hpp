@@ -2,8 +2,7 @@
 #pragma once
 
 // The texts of the library's values that have no text form (core/text.hpp): clocks, CRDTs, quorum values and the
-// like. They are here and not in the types, so that only programs that print pay for them. The types are recognised
-// by name (compiler_names.hpp), so this header includes none of them.
+// like. Each type says in its own header how it is printed (core/detail/printer.hpp).
 
 #include <charconv>
 #include <concepts>
@@ -14,8 +13,9 @@
 #include <type_traits>
 #include <utility>
 
-#include <coterie/adapt/detail/text/compiler_names.hpp>
 #include <coterie/adapt/detail/text/crdt_content.hpp>
+#include <coterie/adapt/detail/text/enum_names.hpp>
+#include <coterie/core/detail/printer.hpp>
 #include <coterie/core/printable.hpp>
 #include <coterie/core/text.hpp>
 
@@ -44,20 +44,19 @@ private:
 
 /// A value whose text this header defines.
 template <class T>
-concept library_value = (!library_name<T>.empty() || crdt_fields<T>) && !text_form<T> &&
-                        requires(text_writer& out, const T& x) { put_value_text(out, x); };
+concept library_value =
+    !text_form<T> && requires(text_writer& out, const T& x) { put_value_text(out, x); };
 
 /// A type that `to_string`, the formatters and streams print.
 template <class T>
 concept printable_value = text_form<T> || library_value<T>;
 
-/// A value for which programs may pass the format specifications of a range, so a formatter of ranges takes precedence.
 template <class T>
-concept formatted_as_range = library_type<T, "crdt::g_set", "crdt::or_set", "quorum::findings">;
+concept formatted_as_range = printer<T>::is_range;
 
 /// A type that can be printed as a part of a value.
 template <class T>
-concept printable_part = requires(text_writer& out, const T& x) { put_element_text(out, x); };
+concept printable_part = can_print<text_writer, T>;
 
 template <class Range>
 using element_of = std::remove_cvref_t<decltype(*std::declval<const Range&>().begin())>;
@@ -147,24 +146,21 @@ void put_enum(text_writer& out, E e) {
     name.empty() ? out(+static_cast<std::underlying_type_t<E>>(e)) : out(name);
 }
 
-template <class E>
-    requires scoped_enum<E>
+template <library_enum E>
 void put_value_text(text_writer& out, E e) {
     put_enum(out, e);
 }
 
-// --- CRDTs and clocks
+// --- Types with a printer, and structs of CRDTs
 
-template <crdt_set T>
-    requires printable_part<element_of<T>>
+template <class T>
+    requires(crdt_set<T> || has_shape<T, printed_shape::list>) && printable_part<element_of<T>>
 void put_value_text(text_writer& out, const T& x) {
     put_list(out, x);
 }
 
 template <class T>
-    requires(crdt_map<T> ||
-             library_type<T, "causality::version_vector", "causality::vector_clock">) &&
-            printable_part<element_of<T>>
+    requires(crdt_map<T> || has_shape<T, printed_shape::map>) && printable_part<element_of<T>>
 void put_value_text(text_writer& out, const T& x) {
     put_map(out, x);
 }
@@ -196,117 +192,10 @@ void put_value_text(text_writer& out, const T& x) {
     out("}");
 }
 
-template <library_type<"replication::lattice_value"> T>
-    requires printable_part<std::remove_cvref_t<decltype(std::declval<T>().state())>>
+template <class T>
+    requires requires(text_writer& out, const T& x) { printer<T>::write(out, x); }
 void put_value_text(text_writer& out, const T& x) {
-    out(x.state());
-}
-
-template <library_type<"causality::dot"> T>
-    requires printable_part<decltype(T::replica)>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.replica, ":", x.counter);
-}
-
-template <library_type<"causality::dot_range"> T>
-    requires printable_part<decltype(T::replica)>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.replica, ":", x.first);
-    if (x.last != x.first) out("-", x.last);
-}
-
-template <library_type<"causality::causal_context"> T>
-    requires printable_part<typename T::range>
-void put_value_text(text_writer& out, const T& x) {
-    out("{");
-    const char* separator = "";
-    x.for_each_range([&](const auto& range) { out(std::exchange(separator, ", "), range); });
-    out("}");
-}
-
-template <library_type<"causality::dotted_version_vector_set"> T>
-    requires printable_part<decltype(std::declval<T>().values())> &&
-             printable_part<typename T::context_type>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.values(), " at ", x.context());
-}
-
-template <library_type<"causality::lamport_timestamp"> T>
-    requires printable_part<decltype(T::replica)>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.time, "@", x.replica);
-}
-
-void put_value_text(text_writer& out, const library_type<"causality::lamport_clock"> auto& x) {
-    out(x.time());
-}
-
-void put_value_text(text_writer& out, const library_type<"causality::clock_interval"> auto& x) {
-    out("[", x.earliest.time_since_epoch().count(), "ns, ", x.latest.time_since_epoch().count(),
-        "ns] ", x.status);
-}
-
-void put_value_text(text_writer& out, const library_type<"causality::clock_error_bound"> auto& x) {
-    out(x.status, ", max_error=", x.max_error.count(),
-        "ns, drift_per_second=", x.drift_per_second.count(), "ns");
-}
-
-// --- Quorums
-
-void put_value_text(text_writer& out, const library_type<"quorum::nrw"> auto& x) {
-    out("N=", x.n, ", R=", x.r, ", W=", x.w);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::count_of"> auto& x) {
-    out(x.needed, " of ", x.nodes);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::level_at"> auto& x) {
-    out(x.level, " in data centre ", x.datacenter);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::level_miss"> auto& x) {
-    out("read ", x.read, " misses write ", x.write);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::findings"> auto& x) {
-    put_list(out, x);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::expression"> auto& x) {
-    out(x.to_string());
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::quorum_system"> auto& x) {
-    out("reads ", x.reads(), ", writes ", x.writes());
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::tally"> auto& x) {
-    out(x.state(), ": answered ", x.answers(), ", failed ", x.failures(), ", pending ",
-        x.pending());
-}
-
-// --- Ids, placement and retries
-
-void put_value_text(text_writer& out, const library_type<"id::worker_lease"> auto& x) {
-    out("worker ", x.worker, ", fencing token ", x.fencing_token);
-    if (x.expires != decltype(x.expires)::max())
-        out(", until ", x.expires.time_since_epoch().count(), "ns");
-}
-
-void put_value_text(text_writer& out, const library_type<"placement::node"> auto& x) {
-    out(x.name, " (weight ", x.weight);
-    if (!x.zone.empty()) out(", zone ", x.zone);
-    if (!x.rack.empty()) out(", rack ", x.rack);
-    out(")");
-}
-
-void put_value_text(text_writer& out, const library_type<"placement::moved_range"> auto& x) {
-    out("[", x.first, ", ", x.last, "] from node ", x.from, " to node ", x.to);
-}
-
-void put_value_text(text_writer& out, const library_type<"retry::sequence_number"> auto& x) {
-    out(x.epoch, ":", x.sequence);
+    printer<T>::write(out, x);
 }
 
 // --- Errors
@@ -327,18 +216,6 @@ void put_error(text_writer& out, const E& e) {
     } else {
         out("error");
     }
-}
-
-void put_value_text(text_writer& out, const library_type<"retry::retry_error"> auto& x) {
-    // Without an attempt, the error is only a placeholder.
-    if (x.attempts == 0) return out(x.reason, " before the first attempt");
-    put_error(out, x.error);
-    out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
-        x.may_be_done ? "; may be done)" : ")");
-}
-
-void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {
-    x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
