@@ -18,8 +18,10 @@ import tempfile
 
 from bench_table import print_head
 from headers import INCLUDE, ROOT
+from snippets import FENCE
 
-RELEASE = "b52dca7c"
+RELEASE = "2a987345"
+QUICKSTART = ("quorum", "retry", "clocks", "ids", "crdt", "simulation", "lock", "raft")
 SWITCH = "-DCOTERIE_SEPARATE_COMPILATION"
 LIBRARY = str(ROOT / "cmake/compiled.cpp")
 EXTERN_PROTOCOL = """extern template class consensus::basic_replicated<counter>;
@@ -58,17 +60,27 @@ def measure_quickstart(compile_only: Command, rounds: int) -> None:
     archive = subprocess.check_output(["git", "-C", ROOT, "archive", RELEASE, "include", "examples/quickstart"])
     subprocess.run(["tar", "-x"], input=archive, check=True)
     today = [*compile_only, f"-I{INCLUDE}"]
-    for released in sorted(pathlib.Path("examples/quickstart").glob("*.cpp")):
+    for name in QUICKSTART:
+        released = pathlib.Path(f"examples/quickstart/{name}.cpp")
         source = ROOT / released
         rows = {released.name: [*today, str(source)]}
         if "<coterie/sim/" in source.read_text():
             rows["  with separate compilation"] = [*today, SWITCH, str(source)]
-        if released.stem == "raft":
+        if name == "raft":
             text = source.read_text().replace("void run_node", EXTERN_PROTOCOL + "void run_node")
             pathlib.Path("extern.cpp").write_text(text)
             rows["  and with the protocol in another file"] = [*today, SWITCH, "extern.cpp"]
         compare(rows, rounds, baseline=[*compile_only, "-Iinclude", str(released)])
     compare({"the compiled library, once": [*today, SWITCH, LIBRARY]}, rounds)
+
+
+def measure_first_program(compiler: str, rounds: int) -> None:
+    blocks = FENCE.finditer((ROOT / "README.md").read_text())
+    pathlib.Path("cart.cpp").write_text(next(block[2] for block in blocks if block[1].strip() == "cpp"))
+    build = [compiler, "-std=c++20", f"-I{INCLUDE}"]
+    print("\nTime of the README's command, and its ratio to the same program on std::set")
+    compare({"the README's first program": [*build, "cart.cpp"]}, 3 * rounds,
+            baseline=[*build, str(ROOT / "benchmarks/compile/plain_cart.cpp")])
 
 
 def measure_single_header(compile_only: Command, rounds: int) -> None:
@@ -103,6 +115,7 @@ def main() -> None:
         os.chdir(folder)
         measure_quickstart([compiler, *flags], arguments.rounds)
         measure_single_header([compiler, *flags], arguments.rounds)
+        measure_first_program(compiler, arguments.rounds)
         measure_throughput(compiler, arguments.rounds)
 
 

@@ -2,11 +2,12 @@
 
 // A map of a million rows, merged with another one of which half the keys are the same. The floor is a merge
 // of two sorted vectors of the same rows. Both reuse memory that the process has, so that the system's zeroing
-// of fresh pages is not what is measured. Then maps of 3 to a million keys beside a hash table.
+// of fresh pages is not what is measured. Then maps of 3 to a million keys beside a hash table and a std::map.
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -51,8 +52,8 @@ std::vector<map::row> rows_of(std::vector<std::uint64_t> keys, std::uint64_t wri
     return rows;
 }
 
-template <class Key>
-class hashed_map {
+template <template <class...> class Table, class Key>
+class plain_map {
 public:
     struct cell {
         std::uint64_t timestamp, writer;
@@ -67,7 +68,7 @@ public:
         return d;
     }
     void merge(const delta& d) { write(d.first, d.second); }
-    void merge(const hashed_map& other) {
+    void merge(const plain_map& other) {
         for (const auto& [key, theirs] : other.cells_) write(key, theirs);
     }
     [[nodiscard]] std::size_t size() const { return cells_.size(); }
@@ -78,7 +79,7 @@ private:
         if (std::tie(mine.timestamp, mine.writer) < std::tie(c.timestamp, c.writer)) mine = c;
     }
 
-    std::unordered_map<Key, cell> cells_;
+    Table<Key, cell> cells_;
 };
 
 /// Pairs of maps that have half of their keys in common.
@@ -108,6 +109,19 @@ struct map_pool {
         return cost;
     }
 
+    /// Each assignment overwrites a key, and returns its delta.
+    [[nodiscard]] double assign() const {
+        const std::size_t each = std::min<std::size_t>(size, 10'000);
+        std::vector<Key> keys;
+        for (std::size_t i = 0; i < count * each; ++i)
+            keys.push_back(
+                bench::element<Key>(i / each * size + bench::element<std::uint64_t>(i) % size));
+        auto into = mine;
+        return bench::time_each(keys.size(), [&](std::size_t i) {
+            bench::keep(into[i / each].assign(1, million + i, keys[i], i));
+        });
+    }
+
     /// Each delta overwrites a key.
     [[nodiscard]] double merge_deltas() const {
         const std::size_t each = std::min<std::size_t>(size, 10'000);
@@ -130,12 +144,16 @@ void compare_maps(benchmark::State& state, std::size_t size) {
     using bench::usual_target;
     using our_map = coterie::crdt::lww_map<Key, std::uint64_t, std::uint64_t, std::uint64_t>;
     const map_pool<our_map, Key> ours{"coterie", size};
-    const map_pool<hashed_map<Key>, Key> hashed{"hash table", size};
+    const map_pool<plain_map<std::unordered_map, Key>, Key> hashed{"hash table", size};
     bench::contest sides(state, size, ours, hashed);
     sides.count("memory of a key", "bytes", usual_target,
                 [](auto& p) { return p.bytes / static_cast<double>(p.count * p.size); });
     sides.time("merge states, half common", usual_target, [](auto& p) { return p.merge_states(); });
     sides.time("merge one delta", usual_target, [](auto& p) { return p.merge_deltas(); });
+    sides.time("assign", 2, [](auto& p) { return p.assign(); });
+    const map_pool<plain_map<std::map, Key>, Key> ordered{"std::map", size};
+    bench::contest(state, size, ours, ordered)
+        .time("merge one delta, to std::map", 1.5, [](auto& p) { return p.merge_deltas(); });
 }
 
 [[maybe_unused]] const bool registered = [] {
