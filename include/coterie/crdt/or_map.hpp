@@ -67,7 +67,9 @@ struct store_for;
 ///
 /// A regular type; a lattice. Complexity: find, update and remove logarithmic in the number of keys, plus what the
 /// value takes. A merge is linear; for a small delta it is logarithmic for each event. The first such merge is
-/// linear, and builds an index with 32 bytes for each live event. An update can build it too, and copies omit it.
+/// linear, and builds an index: 8 bytes for each live event, and 120 for each 512 events of a replica of which any is
+/// alive. An update can build it too. With string or integer keys, changes also fill a hash table of 16 to 32 bytes
+/// for each key, which finds most keys in constant time. Copies omit both.
 /// Thread safety: that of a value.
 template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
 class or_map
