@@ -73,6 +73,7 @@ set(slow_files
     crdt/anti_entropy_traffic
     crdt/any_update
     crdt/awkward_.*
+    crdt/decoded_memory
     crdt/dot_store
     crdt/replicated_.*
     crdt/sharing

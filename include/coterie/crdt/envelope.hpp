@@ -29,6 +29,7 @@
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/decoded_memory.hpp>
 #include <coterie/crdt/detail/flat_state.hpp>
 #include <coterie/crdt/detail/type_signature.hpp>
 #include <coterie/crdt/lattice.hpp>
@@ -51,7 +52,8 @@ concept sealable = lattice<L> && encodable<L> && requires {
 /// which is a tree of about 500 levels, opens only with a larger `max_depth`. A line on stderr then says so, and
 /// `try_seal` returns it as an error.
 ///
-/// Complexity: linear. The value is also decoded once, unless it holds only numbers, ids and strings.
+/// Complexity: linear. The value is also decoded once, unless it holds only numbers, ids and strings. A set
+/// or map of structs of these is decoded only if it is large enough that it might need padding.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
 
@@ -156,6 +158,12 @@ constexpr decode_limits limits_for_input(std::size_t size) noexcept {
                                           memory > least ? memory : least);
 }
 
+/// Returns the most memory that a value may take without padding. The same types may take more memory on the reader's
+/// platform, so half of the limit stays free.
+constexpr std::size_t memory_without_padding(std::size_t size) noexcept {
+    return limits_for_input(size).max_memory / 2;
+}
+
 /// Reads the bytes of an envelope before its checksum.
 template <class L>
 expected<L, decode_error> read_envelope(reader& r) {
@@ -195,8 +203,7 @@ expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const 
     reader r(sealed, coterie::detail::stored_limits());
     if (!read_envelope<L>(r).has_value()) return unexpected(r.error());
     const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
-    // The same types may take more memory on the reader's platform, so half of the limit stays free.
-    if (memory > limits_for_input(bytes.size()).max_memory / 2)
+    if (memory > memory_without_padding(bytes.size()))
         bytes = seal_with_signature(value, memory / (memory_per_byte / 2) + 1 - bytes.size());
     return {};
 }
@@ -207,6 +214,9 @@ template <sealable L>
 std::vector<std::byte> seal(const L& value) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
     if constexpr (!detail::is_flat<L>) {
+        const auto bound = detail::most_decoded_memory(value, bytes.size());
+        if (bound.has_value() && *bound <= detail::memory_without_padding(bytes.size()))
+            return bytes;
         const auto read_back = detail::make_openable(bytes, value);
         const bool is_too_deep_to_open =
             !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;

@@ -169,6 +169,13 @@ struct fields_codec {
         return r.result(std::move(x));
     }
 
+    /// Returns the memory that a decoder counts for a value whose fields are all omitted.
+    static std::size_t default_memory(std::size_t field_count) {
+        std::size_t sum = 0;
+        for (const field_default& field : std::span(defaults(), field_count)) sum += field.memory();
+        return sum;
+    }
+
 private:
     // The array is never freed, so that destructors of static objects can still encode.
     static const field_default* defaults() {

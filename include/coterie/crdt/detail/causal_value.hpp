@@ -4,6 +4,7 @@
 // What the replicated values over a dot store have in common: they merge, compare and tell their differences
 // in the same way, and can be values of an or_map. For the library's own headers.
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -400,6 +401,12 @@ concept causal = requires(V& v) {
     typename V::store_type;
     causal_access::state(v);
 };
+
+/// Returns the number of dots in the store of a value. Complexity: linear in the keys of a map.
+template <causal Value>
+[[nodiscard]] std::size_t live_dot_count(const Value& value) noexcept {
+    return causal_access::state(value).store().rows_up_to(static_cast<std::size_t>(-1));
+}
 
 /// Writes the context, then the store.
 template <causal Value>
