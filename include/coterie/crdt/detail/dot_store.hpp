@@ -40,23 +40,9 @@ using causality::dot;
 using causality::dot_range;
 using causality::replica_name;
 
-/// A function of a dot that somebody else has, or none. What takes one is compiled once, and not for each function.
-template <replica_name Replica>
-class dot_function {
-public:
-    dot_function() = default;
-    template <class F>
-    explicit dot_function(const F& f) noexcept
-        : f_(&f),
-          call_([](const void* g, const dot<Replica>& d) { (*static_cast<const F*>(g))(d); }) {}
-
-    void operator()(const dot<Replica>& d) const {
-        if (call_ != nullptr) call_(f_, d);
-    }
-
-private:
-    const void* f_ = nullptr;
-    void (*call_)(const void*, const dot<Replica>&) = nullptr;
+/// The argument of `remove_lost` for the outermost store, which has no enclosing index to update.
+struct ignore_dot {
+    void operator()(const auto& /*removed*/) const noexcept {}
 };
 
 /// A store that may be large. A map shares it with the values that `find` returns.
@@ -234,8 +220,7 @@ public:
 
     /// Removes those of some entries that `other` has not, and calls `f(dot)` for each of them. Requires: they are in
     /// order.
-    void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other,
-                     const dot_function<Replica>& f) {
+    void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other, const auto& f) {
         if (seen.size() < entries_.size() / 16) {
             for (const dot<Replica>& d : seen) {
                 if (!other.is_alive(d) && entries_.erase(d)) f(d);
@@ -479,7 +464,7 @@ private:
             if (store().finds_events() && is_small(other, theirs)) {
                 const auto seen = alive_in(theirs);
                 Store news = other.since(mine);
-                store().remove_lost(seen, other, {});
+                store().remove_lost(seen, other, ignore_dot());
                 store().absorb(std::move(news));
                 return;
             }

@@ -33,7 +33,6 @@
 #include <coterie/crdt/detail/dot_block.hpp>
 #include <coterie/crdt/detail/dot_columns.hpp>
 #include <coterie/crdt/detail/dot_columns_wire.hpp>
-#include <coterie/crdt/detail/dot_store.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -157,8 +156,7 @@ public:
     }
 
     /// Removes those of some rows that `other` has not, and calls `f(dot)` for each of them.
-    void remove_lost(std::span<const dot<Replica>> seen, const dot_table& other,
-                     const dot_function<Replica>& f) {
+    void remove_lost(std::span<const dot<Replica>> seen, const dot_table& other, const auto& f) {
         for (const dot<Replica>& d : seen) {
             if (!other.is_alive(d) && erase(d)) f(d);
         }

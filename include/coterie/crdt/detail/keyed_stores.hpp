@@ -308,8 +308,7 @@ public:
     }
 
     /// Removes those of some rows that `other` has not, and calls `f(dot)` for each of them. Requires: they are alive.
-    void remove_lost(std::span<const dot<Replica>> seen, const keyed_stores& other,
-                     const dot_function<Replica>& f) {
+    void remove_lost(std::span<const dot<Replica>> seen, const keyed_stores& other, const auto& f) {
         const auto forget = [&](const dot<Replica>& d) {
             index_.erase(d);
             f(d);
@@ -317,8 +316,7 @@ public:
         for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
             const Store none;
             const Store* const beside = other.find(key_in(e));
-            edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
-                                dot_function<Replica>(forget));
+            edit(e).remove_lost(dots, beside == nullptr ? none : *beside, forget);
             settle(&e);
         });
     }
@@ -569,7 +567,7 @@ private:
         if (index_.is_built()) {
             std::vector<dot<Replica>> alive;
             index_.collect(events, alive);
-            remove_lost(alive, keyed_stores(), {});
+            remove_lost(alive, keyed_stores(), ignore_dot());
         } else {
             std::vector<dot<Replica>> alive;
             entries_.for_each_mutable([&](row& e) {
