@@ -96,8 +96,7 @@ public:
     /// Returns the entries that this node keeps.
     [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
     /// Returns the term of an entry, or of the entry before the first one; 0 if it is not known.
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_of(
-        std::uint64_t index) const noexcept {
+    [[nodiscard]] std::uint64_t term_of(std::uint64_t index) const noexcept {
         if (index - log_.first() < log_.size()) return log_.term_at(index);
         return index + 1 == log_.first() ? base_term_ : 0;
     }
@@ -217,7 +216,7 @@ public:
     /// Tells Raft that the application has loaded `arrived_state()`, which is then deleted.
     void install_snapshot(steady_time now, output& out);
     /// Tells Raft that the application cannot load the received state. The leader will send one again, with backoff.
-    [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
+    void refuse_snapshot() noexcept { arriving_ = {}; }
 
     /// The functions of `persistent_protocol`, `stream_protocol` and `peer_protocol`, and `run_on` of `host_traits`.
     void run_on(const host_traits& host) { raft_state::run_on(host); }
@@ -267,12 +266,9 @@ private:
     // A protocol that is built on this one checks its commands once, and not each time that it sends them.
     static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
 
-    // Inlining is set by hand on the path of a commit. Its functions are so short that calls would take a large part of
-    // their time, and at -O2 g++ inlines few of them.
-
     // Calls.
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t last_term() const noexcept {
+    [[nodiscard]] std::uint64_t last_term() const noexcept {
         return log_.empty() ? base_term_ : log_.term_at(last_index());
     }
     [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
@@ -285,36 +281,19 @@ private:
     [[nodiscard]] static bool is_introduction(const message& m) noexcept {
         return m.kind == raft_kind::heartbeat_answer && m.term == 0;
     }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void check_invariants() const noexcept;
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t established_peer(
-        const std::string& from, const message& m) const noexcept;
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool follows(
-        const std::string& node) const noexcept;
-    [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
-                                               steady_time now, output& out);
+    void check_invariants() const noexcept;
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
                                      output& out);
     [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
                                              const message& m) const;
     result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
                       output& out);
-    void hear_follower(std::size_t peer, steady_time now) noexcept {
-        peers_[peer].heard_at = now;
-        peers_[peer].was_heard = true;
-    }
     result<void> take_outdated(const std::string& from, const message& m, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
         return unexpected(why);
     }
-    [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
-                                    persist_token after = 0) {
-        return send_inline(to, kind, out, after);
-    }
-    // `send` for the three messages that each commit takes.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline message& send_inline(const std::string& to,
-                                                                 raft_kind kind, output& out,
-                                                                 persist_token after = 0);
+    message& send(const std::string& to, raft_kind kind, output& out, persist_token after = 0);
     void tell(raft_event e, output& out, persist_token after = 0) {
         // A protocol that is built on this one looks by itself.
         if constexpr (requires { Event::looks_by_itself; })
@@ -328,34 +307,21 @@ private:
             out.events.emplace_back(Event(std::move(e)), after);
     }
 
-    // Builds the most frequent event in its place.
-    void tell_committed(std::uint64_t index, output& out) {
-        if constexpr (std::same_as<Event, raft_event>) {
-            raft_event& e = out.events.emplace_back().event;
-            e.what = raft_event::kind::committed;
-            e.index = index;
-        } else {
-            tell({.what = raft_event::kind::committed, .index = index}, out);
-        }
-    }
-
     void tick_leader(steady_time now, output& out);
 
     // The cluster.
     void save_identity(steady_time now, output& out);
     void draw_cluster_id(steady_time now, output& out);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool may_draw_cluster_id(
-        std::uint64_t shared_index) const noexcept;
+    [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
     [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
     void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
     void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_reverted(const std::string& leader,
-                                                              const message& m, output& out);
+    bool has_reverted(const std::string& leader, const message& m, output& out);
     void introduce(const std::string& to, steady_time now, output& out);
 
     // The disk.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void add_write();
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline record& begin_record(output& out);
+    void add_write();
+    record& begin_record(output& out);
     void save_ballot(output& out);
     void save_entries(std::uint64_t begin, output& out);
     void cut(std::uint64_t next) noexcept;
@@ -366,9 +332,8 @@ private:
 
     // Roles.
     void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void hear_leader(const std::string& from,
-                                                             steady_time now, output& out);
-    [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
+    void hear_leader(const std::string& from, steady_time now, output& out);
+    void restart_timers(steady_time now) noexcept;
     void set_leader(const std::string& leader, output& out);
 
     // Elections.
@@ -391,54 +356,41 @@ private:
     std::string seek_successor(steady_time now, output& out);
 
     // Replication.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::size_t> check_commands(
-        std::span<const Command> commands);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::uint64_t> append_commands(
-        std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
+    result<std::size_t> check_commands(std::span<const Command> commands);
+    result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
+                                          steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t append_own(Push&& push, steady_time now,
-                                                                     output& out);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> check_entries(
-        const message& m) const;
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append(const std::string& from,
-                                                                     const message& m,
-                                                                     steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append_answer(std::size_t peer,
-                                                                            const message& m,
-                                                                            steady_time now,
-                                                                            output& out);
-    [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
-                                        output& out);
+    std::uint64_t append_own(Push&& push, steady_time now, output& out);
+    [[nodiscard]] result<void> check_entries(const message& m) const;
+    result<void> take_append(const std::string& from, const message& m, steady_time now,
+                             output& out);
+    result<void> take_append_answer(std::size_t peer, const message& m, steady_time now,
+                                    output& out);
+    void take_refusal(std::size_t peer, const message& m, steady_time now, output& out);
     bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
     bool extend_append(peer_progress& p, message& m, std::uint64_t end);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline message* unsent_append(
-        const peer_progress& p, output& out) const noexcept;
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void answer_append(const std::string& to,
-                                                               std::uint64_t index, output& out);
+    [[nodiscard]] message* unsent_append(const peer_progress& p, output& out) const noexcept;
+    void answer_append(const std::string& to, std::uint64_t index, output& out);
     void send_appends(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void send_all(std::size_t peer, steady_time now, output& out) {
+    void send_all(std::size_t peer, steady_time now, output& out) {
         if (peer == self_) return;
         while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
         }
     }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void acknowledge(std::size_t peer,
-                                                             std::uint64_t index) noexcept;
+    void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
     bool try_commit(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void set_commit(std::uint64_t index, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void tell_commit(std::size_t peer, output& out);
+    void set_commit(std::uint64_t index, output& out);
+    void tell_commit(std::size_t peer, output& out);
     template <class F>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void apply_before(std::uint64_t end, steady_time now,
-                                                              output& out, F& f);
+    void apply_before(std::uint64_t end, steady_time now, output& out, F& f);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     // Heartbeats and reads.
     void send_heartbeats(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void take_heartbeat(const std::string& from,
-                                                                const message& m, steady_time now,
-                                                                output& out);
-    [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
-                                            std::uint64_t shared, steady_time now, output& out);
+    void take_heartbeat(const std::string& from, const message& m, steady_time now, output& out);
+    void answer_heartbeat(const std::string& from, const message& m, std::uint64_t shared,
+                          steady_time now, output& out);
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
     void judge_round(steady_time now, output& out);
     void begin_reads(steady_time now, output& out);
@@ -463,7 +415,7 @@ private:
     void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
     void end_hibernation(steady_time now, output& out);
     void wake_voters(output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void wake(steady_time now, output& out) {
+    void wake(steady_time now, output& out) {
         active_at_ = std::max(active_at_, now);
         offered_in_ = 0;  // Agreements in flight are from before this request.
         if (is_hibernating_) end_hibernation(now, out);
@@ -476,15 +428,14 @@ private:
         if (removal_.has_value() && is_member_after(*removal_)) removal_.reset();
     }
     void lead_members(steady_time now, output& out);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
-        std::uint64_t index) const noexcept;
+    [[nodiscard]] const configuration* members_from(std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
     [[nodiscard]] bool names_disk_of(const std::string& node) const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
-    [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
+    void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
-    [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
+    bool relearn(const peer_progress& p, steady_time now, output& out);
 
     // Notices.
     [[nodiscard]] notice make_notice(notice_kind kind, std::uint64_t number = 0) const;
@@ -515,8 +466,8 @@ private:
     [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
         return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
     }
-    [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
-    [[gnu::noinline]] void end_snapshot(std::size_t peer);
+    void begin_snapshot(std::size_t peer, steady_time now, output& out);
+    void end_snapshot(std::size_t peer);
     void continue_snapshot(std::size_t peer, steady_time now, output& out);
     void expire_snapshots(steady_time now, output& out);
     void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);

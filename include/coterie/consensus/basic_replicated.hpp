@@ -410,7 +410,7 @@ private:
     }
     void stop_as_too_old(steady_time now, output& out);
     void settle_running(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void settle_in_memory(steady_time now, output& out);
+    void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
@@ -462,8 +462,8 @@ private:
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
     bool save_copy_of_state(steady_time now);
-    [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
-                                        steady_time now, output& out);
+    bool has_room_for(std::span<const typename Machine::command> commands, steady_time now,
+                      output& out);
 
     // Time of the log.
     void pass_time(steady_time now, output& out);

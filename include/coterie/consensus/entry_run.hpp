@@ -7,16 +7,13 @@
 // begins, where an entry has no command, and where the members change.
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
-#include <coterie/consensus/detail/number_cursor.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -45,10 +42,6 @@ struct entry_mark {
 };
 
 namespace detail {
-
-/// A command of a few words. The code that copies or encodes it is short enough to be inlined whole.
-template <class Command>
-concept plain_command = std::is_trivially_copyable_v<Command> && sizeof(Command) <= 64;
 
 // Marks do not depend on the type of the commands, so these are compiled once.
 COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
@@ -83,11 +76,8 @@ public:
 
     /// Returns the term of an entry. Requires: first() <= index < next(). Complexity: constant for the last term,
     /// logarithmic in the marks for others.
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_at(
-        std::uint64_t index) const noexcept {
-        if (marks_.empty()) return term_;
-        if (marks_.back().index <= index) return marks_.back().term;
-        const std::size_t after = search_marks(index);
+    [[nodiscard]] std::uint64_t term_at(std::uint64_t index) const noexcept {
+        const std::size_t after = marks_until(index);
         return after == 0 ? term_ : marks_[after - 1].term;
     }
     /// Returns what an entry holds. Requires and complexity: as for term_at.
@@ -114,10 +104,12 @@ public:
     [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
 
     /// Returns the number of marks at or before an index.
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t marks_until(
-        std::uint64_t index) const noexcept {
+    [[nodiscard]] std::size_t marks_until(std::uint64_t index) const noexcept {
         if (marks_.empty() || marks_.back().index <= index) return marks_.size();
-        return search_marks(index);
+        const auto after =
+            std::upper_bound(marks_.begin(), marks_.end(), index,
+                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
+        return static_cast<std::size_t>(after - marks_.begin());
     }
     /// Returns the bytes of memory that the run holds.
     [[nodiscard]] std::size_t memory() const noexcept {
@@ -125,10 +117,10 @@ public:
     }
 
     /// Empties the run. The next entry gets this index.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void begin_at(std::uint64_t first) noexcept {
+    void begin_at(std::uint64_t first) noexcept {
         first_ = first;
         commands_.clear();
-        if (!marks_.empty()) clear_marks();
+        marks_.clear();
     }
     /// Adds a command. Requires: `term` is not below that of the last entry.
     void push(std::uint64_t term, Command command) {
@@ -154,8 +146,7 @@ public:
     }
     /// Adds the entries from `begin` to before `end` of another run.
     /// Requires: it has them; `begin` is next(), or this run is empty.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void append(const entry_run& from, std::uint64_t begin,
-                                                        std::uint64_t end);
+    void append(const entry_run& from, std::uint64_t begin, std::uint64_t end);
     /// Removes all entries from this index on.
     void truncate(std::uint64_t next) noexcept;
     /// Removes all entries before this index. Requires: index <= next(). Complexity: linear in what stays.
@@ -166,28 +157,11 @@ public:
 private:
     friend codec<entry_run>;
 
-    // Marks are rare. Their code stays out of line, so that the functions for plain commands are small.
-    [[gnu::noinline]] void append_marks(const entry_run& from, std::uint64_t begin,
-                                        std::uint64_t end);
-    [[gnu::noinline]] void begin_term(std::uint64_t term) {
+    void append_marks(const entry_run& from, std::uint64_t begin, std::uint64_t end);
+    void begin_term(std::uint64_t term) {
         detail::add_mark(marks_, {.index = next(), .term = term});
     }
-    [[gnu::noinline]] void clear_marks() noexcept { marks_.clear(); }
-    [[nodiscard, gnu::noinline]] std::size_t search_marks(std::uint64_t index) const noexcept {
-        const auto after =
-            std::upper_bound(marks_.begin(), marks_.end(), index,
-                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
-        return static_cast<std::size_t>(after - marks_.begin());
-    }
-
-    // One command that fits takes a store, where `insert` takes fifty instructions and a call of memmove.
-    [[gnu::flatten]] void add_commands(std::span<const Command> commands) {
-        if constexpr (detail::plain_command<Command>)
-            if (commands.size() == 1 && commands_.size() != commands_.capacity())
-                return commands_.push_back(commands.front());
-        insert_commands(commands);
-    }
-    [[gnu::noinline]] void insert_commands(std::span<const Command> commands) {
+    void add_commands(std::span<const Command> commands) {
         commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
     }
 
@@ -271,11 +245,12 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
     using kind = coterie::consensus::entry_kind;
 
     static void encode(writer& w, const run& x) {
-        std::array<std::byte, max_head> buffer;
-        consensus::detail::write_cursor head(buffer.data());
-        encode_head(head, x);
-        w.raw(head.bytes());
-        encode_body(w, x);
+        w.varint(x.size());
+        if (x.empty()) return;
+        w.varint(x.first_);
+        w.varint(x.term_);
+        encode_marks(w, x);
+        encode_commands(w, x);
     }
 
     static expected<run, decode_error> decode(reader& r) {
@@ -287,12 +262,15 @@ struct coterie::codec<coterie::consensus::entry_run<Command>> {
     /// Reads into a run that is used again: it keeps its memory.
     static void decode_into(reader& r, run& x) {
         x.begin_at(1);
-        consensus::detail::read_cursor in(r);
-        decode_commands(r, x, decode_head(in, x));
+        decode_commands(r, x, decode_head(r, x));
     }
 
 private:
-    [[gnu::noinline]] static void decode_commands(reader& r, run& x, std::size_t size) {
+    // The codec of a record reads the marks alone, if the commands are of a later version.
+    template <class>
+    friend struct coterie::codec;
+
+    static void decode_commands(reader& r, run& x, std::size_t size) {
         if (x.commands_.capacity() < size) x.commands_.reserve(r.reservable(size, sizeof(Command)));
         auto mark = x.marks_.cbegin();
         for (std::size_t i = 0; i < size; ++i) {
@@ -312,31 +290,8 @@ private:
         }
     }
 
-    // A message appends its own numbers and those of its run to the writer in one step.
-    template <class>
-    friend struct coterie::codec;
-    static constexpr std::size_t max_head = 40;
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void encode_head(consensus::detail::write_cursor& head,
-                                                             const run& x) noexcept {
-        head.varint(x.size());
-        if (x.empty()) return;
-        head.varint(x.first_);
-        head.varint(x.term_);
-        head.varint(x.marks_.size());
-    }
-    static void encode_body(writer& w, const run& x) {
-        if (!x.marks_.empty()) return encode_marked(w, x);
-        if constexpr (consensus::detail::plain_command<Command>)
-            encode_plain(w, x);
-        else
-            for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
-    }
-    // Once the writer is inlined, a field of a fixed size takes a store and no call of memmove.
-    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const run& x) {
-        for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
-    }
-    [[gnu::noinline]] static void encode_marked(writer& w, const run& x) {
+    static void encode_marks(writer& w, const run& x) {
+        w.varint(x.marks_.size());
         std::uint64_t at = x.first_;
         std::uint64_t term = x.term_;
         for (const auto& m : x.marks_) {
@@ -348,6 +303,8 @@ private:
             at = m.index;
             term = m.term;
         }
+    }
+    static void encode_commands(writer& w, const run& x) {
         std::size_t mark = 0;
         for (std::size_t i = 0; i < x.commands_.size(); ++i) {
             const bool is_marked = mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i;
@@ -355,28 +312,22 @@ private:
                 detail::encode_element<Command>(w, x.commands_[i]);
         }
     }
-    // Reads all but the commands, and finishes the cursor. Requires: the run is empty.
+    // Reads all but the commands. Requires: the run is empty.
     // Returns: the number of entries; 0 after an error.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static std::size_t decode_head(
-        consensus::detail::read_cursor& in, run& x) {
-        const std::size_t size = in.count(1);
-        if (size == 0) {
-            in.finish();
-            return 0;
-        }
-        x.first_ = in.varint();
-        x.term_ = in.varint();
+    static std::size_t decode_head(reader& r, run& x) {
+        const std::size_t size = r.count(1);
+        if (size == 0) return 0;
+        x.first_ = r.varint();
+        x.term_ = r.varint();
         constexpr std::uint64_t most = coterie::consensus::max_index;
         if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
-            in.fail(decode_errc::out_of_range);
-        const std::size_t marks = in.count(3);
-        reader& r = in.finish();
+            (void)r.fail(decode_errc::out_of_range);
+        const std::size_t marks = r.count(3);
         if (marks > 0) decode_marks(r, x, size, marks);
         return r.ok() ? size : 0;
     }
     // Each in order, within the run, and needed.
-    [[gnu::noinline]] static void decode_marks(reader& r, run& x, std::size_t size,
-                                               std::size_t count) {
+    static void decode_marks(reader& r, run& x, std::size_t size, std::size_t count) {
         x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
         std::uint64_t at = x.first_;
         std::uint64_t term = x.term_;

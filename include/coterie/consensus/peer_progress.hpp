@@ -45,7 +45,7 @@ public:
         begin_ = bytes_ = 0;
     }
     /// Adds a message whose last entry is `last`.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(std::uint64_t last, std::size_t bytes) {
+    void add(std::uint64_t last, std::size_t bytes) {
         if (begin_ > 0 && sent_.size() == sent_.capacity()) {
             sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
             begin_ = 0;
@@ -60,7 +60,7 @@ public:
         bytes_ += bytes;
     }
     /// Removes the messages that `last` answers: the follower has all entries up to it.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void answered(std::uint64_t last) noexcept {
+    void answered(std::uint64_t last) noexcept {
         while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
         if (begin_ == sent_.size()) clear();
     }

@@ -4,7 +4,6 @@
 // The messages between the nodes of `raft` (consensus/raft.hpp), and its records on disk.
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +12,6 @@
 #include <vector>
 
 #include <coterie/consensus/configuration.hpp>
-#include <coterie/consensus/detail/number_cursor.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/versioned_codec.hpp>
@@ -110,7 +108,7 @@ struct raft_message {
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
     /// Clears all fields but cluster, cluster_id, disk and term. Keeps the memory of the entries.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
+    void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
         promise = {};
@@ -168,16 +166,14 @@ namespace detail {
 inline constexpr unsigned version_2_kind = 0x80;
 inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
 
-template <class Reader>
-[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::chrono::nanoseconds read_promise(Reader& r) {
+inline std::chrono::nanoseconds read_promise(reader& r) {
     const std::uint64_t count = r.varint();
     if (count > max_index) (void)r.fail(decode_errc::out_of_range);
     return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
 }
 
-template <class Reader>
-[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t read_cluster_id(Reader& r) {
-    const auto id = r.template fixed<std::uint64_t>();
+inline std::uint64_t read_cluster_id(reader& r) {
+    const auto id = r.fixed<std::uint64_t>();
     if (id == 0) (void)r.fail(decode_errc::invalid_value);
     return id;
 }
@@ -254,8 +250,16 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     using entries_codec = codec<coterie::consensus::entry_run<Command>>;
 
     static void encode(writer& w, const message& m) {
-        encode_head(w, m);
-        if (has_entries(m)) entries_codec::encode_body(w, m.entries);
+        const bool has_id = m.cluster_id != 0;
+        w.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 | (m.yes ? 1U : 0U) |
+                                          (has_id ? consensus::detail::version_2_kind : 0U)));
+        if (has_id) w.fixed(m.cluster_id);
+        w.fixed(m.cluster);
+        w.fixed(m.disk);
+        w.varint(m.term);
+        for_each_number(m, [&w](std::uint64_t number) { w.varint(number); });
+        if (has_promise(m)) w.varint(static_cast<std::uint64_t>(m.promise.count()));
+        if (has_entries(m)) entries_codec::encode(w, m.entries);
         if (has_part(m)) w.bytes(m.part);
     }
     static expected<message, decode_error> decode(reader& r) {
@@ -264,47 +268,28 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         return r.result(std::move(m));
     }
     /// Decodes into an existing message, and reuses its memory. Errors: those of the reader.
-    [[gnu::flatten]] static void decode_into(reader& r, message& m) {
-        consensus::detail::read_cursor in(r);
-        const unsigned first = in.fixed<std::uint8_t>();
+    static void decode_into(reader& r, message& m) {
+        const unsigned first = r.fixed<std::uint8_t>();
         const unsigned head = first & ~consensus::detail::version_2_kind;
-        if (head >> 1 > static_cast<unsigned>(kind::notice))
-            return in.fail(decode_errc::invalid_value);
+        if (head >> 1 > static_cast<unsigned>(kind::notice)) {
+            (void)r.fail(decode_errc::invalid_value);
+            return;
+        }
         m.clear();
         m.kind = static_cast<kind>(head >> 1);
         m.yes = (head & 1) != 0;
-        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(in);
-        m.cluster = in.fixed<std::uint64_t>();
-        m.disk = in.fixed<std::uint64_t>();
-        m.term = in.varint();
-        for_each_number(m, [&in](std::uint64_t& number) { number = in.varint(); });
-        if (has_promise(m)) m.promise = consensus::detail::read_promise(in);
-        if (has_entries(m))
-            return entries_codec::decode_commands(r, m.entries,
-                                                  entries_codec::decode_head(in, m.entries));
-        in.finish();
+        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(r);
+        m.cluster = r.fixed<std::uint64_t>();
+        m.disk = r.fixed<std::uint64_t>();
+        m.term = r.varint();
+        for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
+        if (has_promise(m)) m.promise = consensus::detail::read_promise(r);
+        if (has_entries(m)) entries_codec::decode_into(r, m.entries);
         if (has_part(m)) decode_part(r, m);
     }
 
 private:
-    // Encodes all numbers, with those of the entries.
-    [[gnu::flatten]] static void encode_head(writer& w, const message& m) {
-        std::array<std::byte, 85 + entries_codec::max_head> buffer;
-        consensus::detail::write_cursor head(buffer.data());
-        const bool has_id = m.cluster_id != 0;
-        head.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 |
-                                             (m.yes ? 1U : 0U) |
-                                             (has_id ? consensus::detail::version_2_kind : 0U)));
-        if (has_id) head.fixed(m.cluster_id);
-        head.fixed(m.cluster);
-        head.fixed(m.disk);
-        head.varint(m.term);
-        for_each_number(m, [&head](std::uint64_t number) { head.varint(number); });
-        if (has_promise(m)) head.varint(static_cast<std::uint64_t>(m.promise.count()));
-        if (has_entries(m)) entries_codec::encode_head(head, m.entries);
-        w.raw(head.bytes());
-    }
-    [[gnu::noinline]] static void decode_part(reader& r, message& m) {
+    static void decode_part(reader& r, message& m) {
         const auto part = r.bytes();
         if (r.count_memory(part.size(), 1)) writer(m.part).raw(part);
     }
@@ -397,8 +382,7 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
         record x;
         consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
-        consensus::detail::read_cursor in(r);
-        (void)codec<coterie::consensus::entry_run<Command>>::decode_head(in, x.entries);
+        (void)codec<coterie::consensus::entry_run<Command>>::decode_head(r, x.entries);
         return consensus::detail::machine_version_in(x.entries);
     }
 };

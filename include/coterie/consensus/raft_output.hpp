@@ -29,27 +29,21 @@ struct raft_output {
         return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
     }
     /// Empties the output.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
-        if (!records.empty()) {
-            for (auto& r : records) limit(r.record.entries);
-            records.clear();
-        }
-        if (!messages.empty()) {
-            for (auto& m : messages) limit(m.message.entries);
-            messages.clear();
-        }
-        if (snapshot.has_value()) drop_snapshot();
+    void clear() noexcept {
+        for (auto& r : records) limit(r.record.entries);
+        records.clear();
+        for (auto& m : messages) limit(m.message.entries);
+        messages.clear();
+        snapshot.reset();
         events.clear();
     }
 
 private:
     // What a peer has made large once does not stay.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void limit(entry_run<Command>& run) noexcept {
+    static void limit(entry_run<Command>& run) noexcept {
         constexpr std::size_t most = std::size_t{256} << 10;
-        if (run.memory() > most) release(run);
+        if (run.memory() > most) run = {};
     }
-    [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
-    [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::consensus

@@ -49,23 +49,18 @@ public:
     [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
 
     /// Adds an element and returns it. It may hold the value of an earlier element, which the caller must replace.
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] T& add() {
-        if (end_ == all_.data() + all_.size()) grow();
+    [[nodiscard]] T& add() {
+        if (end_ == all_.data() + all_.size()) end_ = &all_.emplace_back();
         return *end_++;
     }
     /// Empties the list. After a burst it frees all but a few dozen elements.
     void clear() noexcept {
-        if (end_ - all_.data() > most_kept) shrink();
+        while (all_.size() > most_kept) all_.pop_back();
         end_ = all_.data();
     }
 
 private:
-    static constexpr std::ptrdiff_t most_kept = 64;
-
-    [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
-    [[gnu::noinline]] void shrink() noexcept {
-        while (std::ssize(all_) > most_kept) all_.pop_back();
-    }
+    static constexpr std::size_t most_kept = 64;
 
     std::vector<T> all_;
     T* end_ = nullptr;  // The elements of `all_` from here on are spare.

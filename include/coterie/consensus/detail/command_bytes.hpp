@@ -72,16 +72,14 @@ template <class Command>
 
 /// Whether there are marks from an entry on.
 template <class Command>
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_marks_from(
-    const entry_run<Command>& entries, std::uint64_t begin) noexcept {
+[[nodiscard]] bool has_marks_from(const entry_run<Command>& entries, std::uint64_t begin) noexcept {
     return !entries.marks().empty() && entries.marks().back().index >= begin;
 }
 
 /// The bytes of the marks from `begin` to before `end`.
 template <class Command>
-[[nodiscard, gnu::noinline]] std::size_t mark_bytes_between(const entry_run<Command>& entries,
-                                                            std::uint64_t begin,
-                                                            std::uint64_t end) noexcept {
+[[nodiscard]] std::size_t mark_bytes_between(const entry_run<Command>& entries, std::uint64_t begin,
+                                             std::uint64_t end) noexcept {
     const auto& marks = entries.marks();
     std::size_t bytes = 0;
     for (std::size_t i = entries.marks_until(begin - 1); i < marks.size() && marks[i].index < end;
@@ -93,8 +91,8 @@ template <class Command>
 /// The bytes of the entries from `begin` to before `end`. Complexity: constant where all commands have the same size
 /// and there are no marks.
 template <class Command>
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t bytes_between(
-    const entry_run<Command>& entries, std::uint64_t begin, std::uint64_t end) noexcept {
+[[nodiscard]] std::size_t bytes_between(const entry_run<Command>& entries, std::uint64_t begin,
+                                        std::uint64_t end) noexcept {
     std::size_t bytes = 0;
     if constexpr (!sized_command<Command>)
         bytes = static_cast<std::size_t>(end - begin) * sizeof(Command);
@@ -106,9 +104,8 @@ template <class Command>
 
 /// `end_within` for entries of different sizes.
 template <class Command>
-[[nodiscard, gnu::noinline]] std::uint64_t end_by_sum(const entry_run<Command>& entries,
-                                                      std::uint64_t begin,
-                                                      std::size_t bytes) noexcept {
+[[nodiscard]] std::uint64_t end_by_sum(const entry_run<Command>& entries, std::uint64_t begin,
+                                       std::size_t bytes) noexcept {
     const auto& marks = entries.marks();
     std::size_t mark = entries.marks_until(begin - 1);
     std::size_t sum = 0;
@@ -123,8 +120,8 @@ template <class Command>
 
 /// Where a message ends that begins with this entry: it has one at least, and no more than these bytes if it has two.
 template <class Command>
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t end_within(
-    const entry_run<Command>& entries, std::uint64_t begin, std::size_t bytes) noexcept {
+[[nodiscard]] std::uint64_t end_within(const entry_run<Command>& entries, std::uint64_t begin,
+                                       std::size_t bytes) noexcept {
     if constexpr (!sized_command<Command>) {
         const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
         if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());

@@ -9,7 +9,6 @@
 #include <type_traits>
 #include <vector>
 
-#include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/expected.hpp>
@@ -39,10 +38,7 @@ public:
         if constexpr (std::is_integral_v<Command>) return {};
         bytes_.clear();
         writer w(bytes_);
-        if constexpr (plain_command<Command>)
-            encode_plain(w, c);
-        else
-            codec<Command>::encode(w, c);
+        codec<Command>::encode(w, c);
         const bool fits = bytes_.size() <= max_encoding_;
         reader r(bytes_, limits_);
         const bool is_read = fits && codec<Command>::decode(r).has_value() && r.finish();
@@ -52,12 +48,6 @@ public:
     }
 
 private:
-    // Inlined after `clear`, this makes g++ 12 warn of an overflow that cannot happen.
-    template <class Command>
-    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const Command& c) {
-        codec<Command>::encode(w, c);
-    }
-
     static constexpr std::size_t any = ~std::size_t{0};
     static constexpr std::size_t most_kept = std::size_t{256} << 10;
 

@@ -16,7 +16,6 @@
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_check.hpp>
-#include <coterie/consensus/detail/names.hpp>
 #include <coterie/consensus/detail/raft_notice.hpp>
 #include <coterie/consensus/detail/record_positions.hpp>
 #include <coterie/consensus/peer_progress.hpp>
@@ -135,11 +134,10 @@ struct raft_state {
     }
 
     // Members.
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(
-        std::string_view name) const noexcept {
+    [[nodiscard]] std::size_t find(std::string_view name) const noexcept {
         std::size_t at = 0;
         for (const peer_progress& p : peers_) {
-            if (same_name(p.name, name)) return at;
+            if (p.name == name) return at;
             ++at;
         }
         return nobody;

@@ -24,7 +24,7 @@ struct record_position {
 class record_positions {
 public:
     /// A record has this entry, and perhaps earlier ones. Requires: no later record was added.
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(persist_token token, std::uint64_t last) {
+    void add(persist_token token, std::uint64_t last) {
         if (!all_.empty() && all_.back().token == token) {
             all_.back().last = std::max(all_.back().last, last);
             return;
@@ -58,7 +58,7 @@ COTERIE_DETAIL_DECL persist_token record_positions::cover(std::uint64_t index) n
 
 // Each position gets an equal share of the tokens. A snapshot may be thousands of records old when it is verified, so
 // old positions must stay as exact as new ones.
-[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::thin_out() noexcept {
+COTERIE_DETAIL_DECL void record_positions::thin_out() noexcept {
     const auto shift = std::bit_width((all_.back().token - all_.front().token) / (most / 2));
     std::size_t kept = 0;
     for (const record_position next : all_) {

@@ -60,7 +60,7 @@ template <class R>
 class replica_digest final : public replica_task<R> {
 public:
     /// Takes an entry of a comparison, while it is applied.
-    [[gnu::noinline]] static void take_entry(R& r, std::uint64_t index, std::uint64_t word) {
+    static void take_entry(R& r, std::uint64_t index, std::uint64_t word) {
         for (replica_task<R>* task : r.tasks_.all) task->take(index, word);
         if (!check_word::is(check_word::request, word)) return;
         // Only the last request counts. Otherwise a node that catches up would hash its state for each old one.

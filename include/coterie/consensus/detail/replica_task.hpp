@@ -61,7 +61,7 @@ struct replica_tasks {
         for (const replica_task<R>* task : all) delete task;
     }
 
-    [[gnu::noinline]] void settle(R& r, steady_time now, typename R::output& out) {
+    void settle(R& r, steady_time now, typename R::output& out) {
         std::erase_if(all, [&](replica_task<R>* task) {
             if (task->settle(r, now, out)) return false;
             delete task;

@@ -58,7 +58,7 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     wait_for_leader(now);
     if (is_alone()) election_at_ = now;
     if (arriving_.is_installed) tell({.what = raft_event::kind::snapshot_ready}, out);
-    if (commit_ > applied_) tell_committed(commit_, out);
+    if (commit_ > applied_) tell({.what = raft_event::kind::committed, .index = commit_}, out);
     check_invariants();
 }
 

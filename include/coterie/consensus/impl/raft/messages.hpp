@@ -12,7 +12,6 @@
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
-#include <coterie/consensus/detail/names.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -26,10 +25,10 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
-                                      persist_token after) -> message& {
+auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& out,
+                               persist_token after) -> message& {
     auto& sent = out.messages.add();
-    detail::copy_name(sent.to, to);
+    sent.to = to;
     sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
     sent.via = kind == raft_kind::append || kind == raft_kind::snapshot ? channel::stream
                                                                         : channel::datagram;
@@ -86,8 +85,8 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
         case raft_kind::snapshot:
         case raft_kind::campaign_now:
             // Two leaders of one term: somebody lies.
-            if (m.term == term_ && (role_ == raft_role::leader ||
-                                    (!leader_.empty() && !detail::same_name(leader_, from))))
+            if (m.term == term_ &&
+                (role_ == raft_role::leader || (!leader_.empty() && leader_ != from)))
                 return unexpected(raft_errc::contradiction);
             if (m.kind == raft_kind::append) return check_entries(m);
             return m.kind == raft_kind::snapshot ? check_part(m) : result<void>();
@@ -102,54 +101,9 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
     return {};
 }
 
-// Returns the sender if it is another member whose cluster, disk and term are those that this node knows, or else
-// `nobody`. Such a message passes `check_sender`, and changes neither an identity nor the term.
-template <replicable C, class E, class M>
-std::size_t basic_raft<C, E, M>::established_peer(const std::string& from,
-                                                  const message& m) const noexcept {
-    if (m.cluster != identity_.cluster || m.cluster_id != cluster_id_ || m.term != term_ ||
-        m.log_term > m.term || m.term > max_index || m.index > max_index)
-        return nobody;
-    const std::size_t peer = find(from);
-    return peer != nobody && peer != self_ && peers_[peer].disk == m.disk ? peer : nobody;
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::follows(const std::string& node) const noexcept {
-    return role_ == raft_role::follower && detail::same_name(leader_, node);
-}
-
-// Nearly all messages of a busy cluster are appends, their responses and heartbeats between an established leader and
-// its followers. They skip the checks that cannot fail for them. `receive_any` would handle them in the same way.
 template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
                                   output& out) -> result<void> {
-    const std::size_t peer = established_peer(from, m);
-    if (peer == nobody) return receive_any(from, m, now, out);
-    result<void> taken;
-    if (m.kind == raft_kind::append_answer && role_ == raft_role::leader &&
-        m.index <= last_index()) {
-        hear_follower(peer, now);
-        taken = take_append_answer(peer, m, now, out);
-    } else if (m.kind == raft_kind::append && follows(from)) {
-        if (const auto good = check_entries(m); !good.has_value()) return refuse(good.error());
-        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
-        hear_leader(from, now, out);
-        taken = take_append(from, m, now, out);
-    } else if (m.kind == raft_kind::heartbeat && follows(from)) {
-        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
-        hear_leader(from, now, out);
-        take_heartbeat(from, m, now, out);
-    } else {
-        return receive_any(from, m, now, out);
-    }
-    check_invariants();
-    return taken;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m, steady_time now,
-                                      output& out) -> result<void> {
     if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
@@ -200,7 +154,8 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
                                m.kind == raft_kind::snapshot_answer;
     if (is_for_leader) {
         if (role_ != raft_role::leader) return {};  // it was, a moment ago
-        hear_follower(peer, now);
+        peers_[peer].heard_at = now;
+        peers_[peer].was_heard = true;
     }
     switch (m.kind) {
         case raft_kind::pre_vote:

@@ -10,7 +10,6 @@
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
-#include <coterie/consensus/detail/names.hpp>
 #include <coterie/consensus/detail/raft_state.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/raft_event.hpp>
@@ -41,7 +40,7 @@ auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
     }
     record& r = out.records.back().record;
     r.term = term_;
-    detail::copy_name(r.vote, vote_);
+    r.vote = vote_;
     r.commit = commit_;
     return r;
 }

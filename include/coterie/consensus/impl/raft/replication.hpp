@@ -141,7 +141,7 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
         is_full ? p.next : detail::end_within(log_, p.next, options_.max_message_bytes);
     message* const unsent = !is_probe && end > p.next ? unsent_append(p, out) : nullptr;
     if (unsent != nullptr && extend_append(p, *unsent, end)) return true;
-    message& m = send_inline(p.name, raft_kind::append, out);
+    message& m = send(p.name, raft_kind::append, out);
     p.message_at = out.messages.size() - 1;
     m.index = p.next - 1;
     m.log_term = term_of(m.index);
@@ -260,7 +260,7 @@ void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
-    if (!is_told) tell_committed(index, out);
+    if (!is_told) tell({.what = raft_event::kind::committed, .index = index}, out);
 }
 
 template <replicable C, class E, class M>
@@ -280,7 +280,7 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     if (message* const m = unsent_append(p, out)) {
         m->commit = commit_;
     } else {
-        send_inline(p.name, raft_kind::heartbeat, out).commit = common;
+        send(p.name, raft_kind::heartbeat, out).commit = common;
     }
 }
 
@@ -371,7 +371,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
     const persist_token after = index <= durable_ ? ballot_written() : last_token_;
-    message& answer = send_inline(to, raft_kind::append_answer, out, after);
+    message& answer = send(to, raft_kind::append_answer, out, after);
     answer.yes = true;
     answer.index = index;
 }
@@ -404,7 +404,8 @@ void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, outp
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
     const std::uint64_t before = std::exchange(applied_, index);
     // No event has come for what was committed while the application was at work.
-    if (before < index && index < commit_) tell_committed(commit_, out);
+    if (before < index && index < commit_)
+        tell({.what = raft_event::kind::committed, .index = commit_}, out);
     // A state that has arrived, whole or in part, may be older by now.
     if (arriving_.index != 0 && arriving_.index <= index && !arriving_.is_installed)
         refuse_snapshot();
