@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -35,7 +36,7 @@
 #include <coterie/core/call_error.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
-#include <coterie/core/hosted.hpp>
+#include <coterie/core/host.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
@@ -69,14 +70,14 @@ public:
     /// what has no call of its own, such as the status.
     template <class F, class Token>
     auto call(F f, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(detail::function_call<P, F>(std::move(f)), timeout,
+        return start_call(*this, detail::function_call<P, F>(std::move(f)), timeout,
                           std::forward<Token>(token));
     }
 
     /// Calls `host::wait_until_ready`, which is about all protocols of the node.
     template <class Token>
     auto wait_until_ready(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(detail::ready_call(target_, timeout), no_limit,
+        return start_call(*this, detail::ready_call(target_, timeout), no_limit,
                           std::forward<Token>(token));
     }
 
@@ -84,7 +85,7 @@ public:
     /// result is the index of its last entry. Requires: adapt/asio_backup.hpp is included. Causes: those of `backup`; storage.
     template <class Token>
     auto backup_to_file(std::string path, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(detail::backup_file_call<P>(*this, std::move(path)), timeout,
+        return start_call(*this, detail::backup_file_call<P>(*this, std::move(path)), timeout,
                           std::forward<Token>(token));
     }
 
@@ -92,27 +93,29 @@ private:
     friend detail::backup_file_call<P>;
     template <packet_seal Seal>
     friend class basic_asio_host;
-    friend coterie::detail::call_front<asio_handle>;
 
     asio_handle(std::shared_ptr<detail::call_mailbox> mailbox, hosted<P>& target) noexcept
         : mailbox_(std::move(mailbox)), target_(&target) {}
 
     template <class Call, detail::timed_token Token>
-    auto start_call(Call what, saturated_nanoseconds timeout, Token&& token,
-                    detail::cancel_time cancel = {}) const {
+    friend auto start_call(const asio_handle& self, Call what, saturated_nanoseconds timeout,
+                           Token&& token, detail::cancel_time cancel = {}) {
         auto inner = detail::unwrap_timed_token(std::forward<Token>(token), cancel);
-        return start_call(std::move(what), timeout, std::move(inner), cancel);
+        return start_call(self, std::move(what), timeout, std::move(inner), cancel);
     }
 
     template <class Call, class Token>
-    auto start_call(Call what, saturated_nanoseconds timeout, Token&& token,
-                    detail::cancel_time cancel = {}) const {
+    friend auto start_call(const asio_handle& self, Call what, saturated_nanoseconds timeout,
+                           Token&& token, detail::cancel_time cancel = {}) {
         // A coroutine's call begins only when it is awaited, and so does its timeout.
-        auto initiation = [self = *this, timeout, cancel](auto handler, Call begun) {
-            self.send(std::move(begun), timeout, cancel, std::move(handler));
+        return asio::async_initiate<Token, void(typename Call::result)>(
+            self.initiation(timeout, cancel), token, std::move(what));
+    }
+
+    [[nodiscard]] auto initiation(saturated_nanoseconds timeout, detail::cancel_time cancel) const {
+        return [self = *this, timeout, cancel](auto handler, auto what) {
+            self.send(std::move(what), timeout, cancel, std::move(handler));
         };
-        return asio::async_initiate<Token, void(typename Call::result)>(std::move(initiation),
-                                                                        token, std::move(what));
     }
 
     template <class Call, class Handler>
@@ -120,9 +123,18 @@ private:
               Handler handler) const {
         auto slot = asio::get_associated_cancellation_slot(handler);
         const steady_time begun = boottime_clock::now();
-        auto mailed = std::make_shared<detail::handle_call<P, Call, Handler>>(
-            *mailbox_, target_, std::move(what), saturating_add(begun, timeout),
-            cancel.if_begun_at(begun), std::move(handler));
+        const steady_time deadline = saturating_add(begun, timeout);
+        std::optional<steady_time> cancel_at;
+        if (cancel.if_begun_at(begun) < deadline) cancel_at = cancel.if_begun_at(begun);
+        auto mailed = std::make_shared<detail::handle_call<typename Call::result, Handler>>(
+            *mailbox_, cancel_at, std::move(handler));
+        auto done = [waiting = mailed.get()](typename Call::result result) {
+            waiting->finish(std::move(result));
+        };
+        // The host may be gone by now. The mailbox then refuses the call, and nothing uses `target_`.
+        mailed->request =
+            std::make_unique<coterie::detail::typed_call<hosted<P>, Call, decltype(done)>>(
+                target_, std::move(what), cancel_at.value_or(deadline), done);
         if constexpr (requires { requires Call::can_undo; }) {
             mailed->undo = [self = *this](const typename Call::result& result) {
                 const auto undo = [value = *result](P& protocol, steady_time now, auto& out) {

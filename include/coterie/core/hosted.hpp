@@ -87,6 +87,9 @@ private:
 
     /// Runs `work`, which calls the protocol on behalf of the host, and carries out the output.
     virtual void step(callback<void()> work) = 0;
+    /// Makes the protocol and its output ready for one more call.
+    virtual void prepare_call() = 0;
+    virtual void tear_unless_intact() = 0;
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
     virtual void persisted(persist_token token) = 0;
@@ -173,8 +176,6 @@ public:
 
 private:
     friend host;
-    friend detail::call_access;
-    friend detail::call_front<hosted>;
     friend typename detail::requests_of<P, hosted>::type;
     template <class Hosted, class Call, class Done>
     friend class detail::typed_call;
@@ -228,14 +229,15 @@ private:
     /// Runs the protocol's own code. If that throws, the host stops.
     template <class Work>
     void guard(Work&& work);
-    void tear_unless_intact();
+    void tear_unless_intact() override;
+    void prepare_call() override;
 
     template <class Call>
-    call_id start_call(Call what, saturated_nanoseconds timeout,
-                       callback<void(typename Call::result)> done) const {
+    friend call_id start_call(const hosted& front, Call what, saturated_nanoseconds timeout,
+                              callback<void(typename Call::result)> done) {
         // The functions of the calls are const for the sake of handles. No hosted object is.
-        auto& self = const_cast<hosted&>(*this);
-        return self.call_once(std::move(what), saturating_add(now(), timeout),
+        auto& self = const_cast<hosted&>(front);
+        return self.call_once(std::move(what), saturating_add(self.now(), timeout),
                               [done = std::move(done)](typename Call::result result) mutable {
                                   if (done) done(std::move(result));
                               });
@@ -243,9 +245,6 @@ private:
     /// Begins a call, and carries out the output.
     template <class Call, class Done>
     call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
-    /// Begins one of several calls that share an output. Requires: it is called within `call`.
-    template <class Call, class Done>
-    call_id begin_call(Call what, std::optional<steady_time> deadline, Done done);
 
     void carry_out();
     void send_and_tell();

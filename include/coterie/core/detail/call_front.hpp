@@ -5,7 +5,8 @@
 //
 // A protocol has a member template `hosted_calls<Front>`, which derives from `call_front<Front>`. It becomes a base class of
 // `hosted<P>` and of the handle for other threads, so each call is written once. Each of its functions makes a call object,
-// which derives from `call_type` and has one of two shapes.
+// and passes it to `start_call`, which each of these two fronts defines as a friend. A call object derives from `call_type`
+// and has one of two shapes.
 //
 // It ends with an event, which `hosted_calls::responses_in(event)` recognizes:
 //   expected<std::uint64_t, error> begin(P&, steady_time, output&);      // returns the number of the request
@@ -24,7 +25,6 @@
 #include <utility>
 
 #include <coterie/core/call_error.hpp>
-#include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -80,18 +80,14 @@ struct call_type {
     }
 };
 
-/// Passes the calls of a protocol to the class that derives from it.
+/// The base class of the calls of a protocol.
 template <class Front>
 class call_front {
 protected:
     // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): Front derives through the class of its protocol
     call_front() = default;
 
-    template <class Call, class Token>
-    auto make_call(Call call, saturated_nanoseconds timeout, Token&& token) const {
-        const auto& front = static_cast<const Front&>(*this);
-        return front.start_call(std::move(call), timeout, std::forward<Token>(token));
-    }
+    [[nodiscard]] const Front& front() const noexcept { return static_cast<const Front&>(*this); }
 };
 
 /// The calls of a protocol, or an empty class if it has none.

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,7 +28,8 @@ class any_hosted;
 /// A call with its callback, whatever its protocol is.
 class any_call {
 public:
-    any_call() = default;
+    any_call(std::optional<steady_time> deadline, bool is_polled, bool ends_at_stop) noexcept
+        : deadline_(deadline), is_polled_(is_polled), ends_at_stop_(ends_at_stop) {}
     any_call(const any_call&) = delete;
     any_call& operator=(const any_call&) = delete;
     virtual ~any_call() = default;
@@ -40,21 +42,36 @@ public:
     /// Takes an event of the protocol.
     virtual next_step take(const void* event) = 0;
     [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
-    [[nodiscard]] virtual bool ends_at_stop() const noexcept = 0;
     virtual abandoned abandon() = 0;
     /// Makes an error the result.
     virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
     /// Passes the result to the callback.
     virtual void complete() = 0;
+
+private:
+    friend class call_table;
+
+    // The forms of a call that take no timeout have no deadline. Only their protocol bounds them.
+    std::optional<steady_time> deadline_;
+    bool is_polled_;
+    bool ends_at_stop_;
+    call_id id_;
+    host_timer timer_;
 };
 
 class call_table {
 public:
+    /// A call that is not in the table. Users' code runs only on such calls, so that code may change the table.
+    using owned_call = std::unique_ptr<any_call>;
+
     call_table(host& on, any_hosted& owner) noexcept;
 
-    /// Takes a call that `new` has made, and begins it. A call without a deadline is of a form that b52dca7c released: only
-    /// its protocol bounds those. Requires: it is called within `hosted::call`.
-    call_id begin(any_call* call, std::optional<steady_time> deadline);
+    /// Begins a call, and takes it over. If the protocol throws, the caller keeps the call.
+    /// Requires: it is called within `hosted::call`.
+    call_id begin(owned_call& call);
+    /// Begins a call from another thread. Its caller is not on the stack, so an exception becomes the error of the call.
+    /// Requires: it is called within `hosted::call`.
+    call_id begin_detached(owned_call call);
     /// Passes an event to the calls that wait for it. Returns: true if nobody else is to get it.
     bool respond(const responses& to, const void* event);
     bool cancel(call_id id);
@@ -73,21 +90,8 @@ public:
     int beginnings = 0;
 
 private:
-    struct entry {
-        entry(any_call* owned, std::optional<steady_time> until) noexcept
-            : call(owned), deadline(until) {}
-        entry(const entry&) = delete;
-        entry& operator=(const entry&) = delete;
-        ~entry() { delete call; }
-
-        any_call*
-            call;  // Null stands for a call that was given up, and keeps its response from the event handler.
-        std::optional<steady_time> deadline;
-        host_timer timer;
-    };
-    using entries = std::map<call_id, entry>;
-    /// Owns a call that is not in the table. Users' code runs only on such calls, so it may change the table.
-    using taken_call = entries::node_type;
+    // A null pointer stands for a call that was given up, and keeps its response from the event handler.
+    using entries = std::map<call_id, owned_call>;
 
     static constexpr std::chrono::milliseconds poll_interval{10};
     // Without a delay, a callback that retries a refused call at once would stop simulated time.
@@ -96,17 +100,18 @@ private:
     [[nodiscard]] static bool is_polled(call_id id) noexcept {
         return id.series == static_cast<std::uint8_t>(call_series::polled);
     }
-    void wait(taken_call taken, call_id awaited);
+    void wait(owned_call&& call, call_id awaited);
+    owned_call take_out(entries::iterator at);
     void on_timer(call_id id);
-    taken_call give_up(entries::iterator at, call_errc why);
-    void retire(taken_call& taken);
-    void complete(taken_call taken);
-    void defer(taken_call taken, std::chrono::nanoseconds delay);
+    owned_call give_up(entries::iterator at, call_errc why);
+    void retire(const any_call& call);
+    void complete(owned_call call);
+    void defer(owned_call&& call, std::chrono::nanoseconds delay);
 
     host* host_;
     any_hosted* owner_;
     entries waiting_;
-    std::vector<taken_call> deferred_;
+    std::vector<owned_call> deferred_;
     // A call that is begun again gets another key, but its caller keeps the first one. This has the present key by serial.
     std::map<std::uint64_t, call_id> moved_;
 };

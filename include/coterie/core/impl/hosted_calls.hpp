@@ -4,6 +4,7 @@
 // How a program and its host call a hosted protocol, and what an exception does then. core/host.hpp includes this header.
 
 #include <concepts>
+#include <memory>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -13,11 +14,12 @@
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
-#include <coterie/core/detail/typed_call.hpp>
 #include <coterie/core/hosted.hpp>
+#include <coterie/core/impl/call_table.hpp>
 #include <coterie/core/protocol.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -104,15 +106,11 @@ void hosted<P>::met(const std::string& peer) {
 }
 
 template <hostable_protocol P>
-template <class Call, class Done>
-call_id hosted<P>::begin_call(Call what, std::optional<steady_time> deadline, Done done) {
+void hosted<P>::prepare_call() {
     // The output has one place for a snapshot, and an earlier call on this output may have taken it.
     if constexpr (is_persistent) {
         if (out_.snapshot.has_value()) guard([this] { persist(); });
     }
-    return calls_.begin(
-        new detail::typed_call<hosted, Call, Done>(*this, std::move(what), std::move(done)),
-        deadline);
 }
 
 template <hostable_protocol P>
@@ -120,9 +118,9 @@ template <class Call, class Done>
 call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Done done) {
     host_->assert_own_thread();
     const detail::counted_scope beginning(calls_.beginnings);
-    return call([&](P&, steady_time, output&) {
-        return begin_call(std::move(what), deadline, std::move(done));
-    });
+    detail::call_table::owned_call made = std::make_unique<detail::typed_call<hosted, Call, Done>>(
+        this, std::move(what), deadline, std::move(done));
+    return call([&](P&, steady_time, output&) { return calls_.begin(made); });
 }
 
 inline steady_time detail::any_hosted::now() const { return host_->now(); }

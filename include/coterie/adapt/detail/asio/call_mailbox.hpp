@@ -32,6 +32,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_access.hpp>
+#include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/hosted.hpp>
 
@@ -45,8 +46,6 @@ public:
     mailed_call& operator=(const mailed_call&) = delete;
     virtual ~mailed_call() = default;
 
-    /// Passes the call to its protocol. It owns itself by `self`, until it gives that to `call_mailbox::finish`.
-    virtual void begin(std::shared_ptr<mailed_call> self) = 0;
     /// Makes an error the result of a call that was not begun.
     virtual void refuse(call_errc code, const std::string& reason) = 0;
     /// Returns whether the handler names an executor, as futures and coroutines do.
@@ -58,7 +57,11 @@ public:
     /// Passes the result to the handler later, on its executor or else on Asio's system executor.
     virtual void post(std::shared_ptr<mailed_call> self) = 0;
 
-    call_id id;  // It belongs to the strand.
+    // These three belong to the strand, once the call is submitted.
+    coterie::detail::call_table::owned_call request;  // The table of the protocol takes it.
+    std::shared_ptr<mailed_call> in_table;  // The call owns itself while the table has its request.
+    call_id id;
+
     std::atomic<bool> is_cancelled = false;
 };
 
@@ -104,6 +107,9 @@ private:
     // wait for its sync and then for their own. So for this time, the calls wait until as many have come as threads were woken.
     static constexpr std::chrono::microseconds linger{200};
 
+    [[nodiscard]] coterie::detail::call_table& table() const {
+        return coterie::detail::call_access::calls_of(*target_);
+    }
     void schedule();
     void drain();
     [[nodiscard]] bool expects_more_calls() const;
@@ -195,7 +201,7 @@ inline void call_mailbox::drain() {
             for (call& c : submitted) begin(std::move(c));
         });
     }
-    for (const call& c : cancelled) coterie::detail::call_access::cancel(*target_, c->id);
+    for (const call& c : cancelled) table().cancel(c->id);
     // A caller who has its result must find room for its next call.
     lock.lock();
     in_flight_ -= std::exchange(newly_finished_, 0);
@@ -216,10 +222,13 @@ inline void call_mailbox::take_refused() {
 }
 
 inline void call_mailbox::begin(call c) {
-    mailed_call& begun = *c;
-    if (!begun.is_cancelled) return begun.begin(std::move(c));
-    begun.refuse(call_errc::cancelled, {});
-    finish(std::move(c));
+    mailed_call& mailed = *c;
+    if (mailed.is_cancelled) {
+        mailed.refuse(call_errc::cancelled, {});
+        return finish(std::move(c));
+    }
+    mailed.in_table = std::move(c);
+    mailed.id = table().begin_detached(std::move(mailed.request));
 }
 
 // A thread with many futures waits for its oldest. If that one were set first, the thread would wake and sleep again for each

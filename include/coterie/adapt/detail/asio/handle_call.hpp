@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Joins a call object (core/detail/call_front.hpp) with an Asio completion handler. Private to adapt/asio_handle.hpp.
+// Passes the result of a call to an Asio completion handler, and defines the call objects that every handle has.
+// Private to adapt/asio_handle.hpp.
 
-#include <algorithm>
 #include <concepts>
 #include <cstdint>
 #include <future>
@@ -36,31 +36,25 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-template <class P, class Call, class Handler>
+template <class Result, class Handler>
 class handle_call final : public mailed_call {
 public:
-    handle_call(call_mailbox& mailbox, hosted<P>* target, Call call, steady_time deadline,
-                steady_time cancel_at, Handler handler)
+    /// `cancel_at` is the time at which the token cancels the call, if that comes before the timeout.
+    handle_call(call_mailbox& mailbox, std::optional<steady_time> cancel_at, Handler handler)
         : mailbox_(&mailbox),
-          target_(target),
-          call_(std::move(call)),
-          deadline_(std::min(deadline, cancel_at)),
-          is_cancelled_at_deadline_(cancel_at < deadline),
+          cancel_at_(cancel_at),
           work_(detail::executor_of(handler)),
           handler_(std::move(handler)) {}
 
-    void begin(std::shared_ptr<mailed_call> self) override {
-        self_ = std::move(self);
-        const auto done = [this](result outcome) {
-            if (is_ended_by_token(outcome)) outcome.error().code = call_errc::cancelled;
-            result_.emplace(std::move(outcome));
-            mailbox_->finish(std::move(self_));
-        };
-        id = coterie::detail::call_access::begin(*target_, call_, deadline_, done);
+    /// Takes the result from the table of calls.
+    void finish(Result outcome) {
+        if (is_ended_by_token(outcome)) outcome.error().code = call_errc::cancelled;
+        result_.emplace(std::move(outcome));
+        mailbox_->finish(std::move(in_table));
     }
 
     void refuse(call_errc code, const std::string& reason) override {
-        result_.emplace(unexpect, typename Call::error{.code = code, .reason = reason});
+        result_.emplace(unexpect, typename Result::error_type{.code = code, .reason = reason});
     }
 
     [[nodiscard]] bool has_executor() const noexcept override {
@@ -70,7 +64,7 @@ public:
     // The handler of `use_future` has no public name.
     [[nodiscard]] bool sets_future() const noexcept override {
         return requires(Handler& handler) {
-            { handler.get_future() } -> std::same_as<std::future<result>>;
+            { handler.get_future() } -> std::same_as<std::future<Result>>;
         };
     }
 
@@ -90,16 +84,15 @@ public:
     }
 
     /// Gives back what a successful result holds, if its caller has cancelled meanwhile. Most calls need none.
-    callback<void(const typename Call::result&)> undo;
+    callback<void(const Result&)> undo;
 
 private:
-    using result = typename Call::result;
     using executor = handler_executor<Handler>;
 
     // A protocol can also time out by a limit of its own, before the deadline.
-    [[nodiscard]] bool is_ended_by_token(const result& outcome) const {
-        return is_cancelled_at_deadline_ && !outcome.has_value() &&
-               outcome.error().code == call_errc::timed_out && boottime_clock::now() >= deadline_;
+    [[nodiscard]] bool is_ended_by_token(const Result& outcome) const {
+        return cancel_at_.has_value() && !outcome.has_value() &&
+               outcome.error().code == call_errc::timed_out && boottime_clock::now() >= *cancel_at_;
     }
 
     // This is the last moment to see a cancellation. Asio's `||` would drop a result that comes after one.
@@ -113,16 +106,11 @@ private:
         std::move(handler)(*std::move(result_));
     }
 
-    // The host owns these two, and the mailbox begins no call once the host has stopped.
-    call_mailbox* mailbox_;
-    hosted<P>* target_;
-    Call call_;
-    steady_time deadline_;
-    bool is_cancelled_at_deadline_;
+    call_mailbox* mailbox_;  // The host owns the mailbox for longer than it has calls.
+    std::optional<steady_time> cancel_at_;
     asio::executor_work_guard<executor> work_;  // The handler's io_context keeps running meanwhile.
     Handler handler_;
-    std::optional<result> result_;
-    std::shared_ptr<mailed_call> self_;  // It is set while the protocol has the call.
+    std::optional<Result> result_;
 };
 
 template <class P, class F>
