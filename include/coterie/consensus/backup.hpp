@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <utility>
@@ -267,7 +268,8 @@ auto basic_replicated<S, M>::backup(steady_time now, output& out)
     if (!confirmation.has_value())
         return unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
                                                                   : backup_errc::no_leader);
-    tasks_.all.push_back(new detail::backup_task<basic_replicated>(*this, *confirmation));
+    tasks_.all.push_back(
+        std::make_unique<detail::backup_task<basic_replicated>>(*this, *confirmation));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
     return number;

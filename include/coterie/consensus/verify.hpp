@@ -18,6 +18,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -291,7 +292,7 @@ auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
     -> expected<std::uint64_t, verify_errc> {
     if (stopped_by_) return unexpected(verify_errc::node_stopped);
     if (tasks_.all.size() >= most_tasks) return unexpected(verify_errc::busy);
-    tasks_.all.push_back(new detail::verify_task<basic_replicated>(*this, now));
+    tasks_.all.push_back(std::make_unique<detail::verify_task<basic_replicated>>(*this, now));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
     return number;

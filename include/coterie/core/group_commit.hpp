@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <utility>
@@ -164,7 +165,7 @@ private:
     expected<void, error> write_records();
     expected<void, error> write_part(snapshot& s);
 
-    any_record_log* log_;
+    std::unique_ptr<any_record_log> log_;
     group waiting_;
     group under_way_;
     std::size_t appended_ = 0;               // records of the group under way that the log has
@@ -289,7 +290,7 @@ COTERIE_DETAIL_DECL persist_token group_commit::finish() {
 COTERIE_DETAIL_DECL group_commit::group_commit(any_record_log* log) noexcept
     : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
 
-COTERIE_DETAIL_DECL group_commit::~group_commit() { delete log_; }
+COTERIE_DETAIL_DECL group_commit::~group_commit() = default;
 
 #endif  // COTERIE_DETAIL_DEFINITIONS
 

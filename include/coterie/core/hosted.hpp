@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -74,8 +75,8 @@ protected:
 
     host* host_;
     std::string name_;
-    group_commit* log_ = nullptr;
     call_table calls_;
+    std::unique_ptr<group_commit> log_;
     persist_token durable_ = 0;
     bool is_torn_ = false;
 
@@ -111,8 +112,7 @@ private:
 
     static constexpr std::size_t most_versions = 4096;  // nodes may come and go for years
 
-    // A narrower number would add an instantiation of std::map to each program.
-    std::map<std::string, std::size_t, std::less<>> versions_;
+    std::map<std::string, std::uint8_t, std::less<>> versions_;
     turn turn_;
     const type_tag* type_;
     std::optional<record_log_error> problem_;  // why the last write has failed

@@ -115,8 +115,7 @@ private:
     host_limits limits_;
     network<detail::host_packet> datagrams_;
     network<detail::host_packet> streams_;
-    // A narrower number would add an instantiation of std::map to each program.
-    std::map<std::string, std::size_t, std::less<>> ids_;
+    std::map<std::string, trace::node_id, std::less<>> ids_;
 };
 
 /// A host that runs the protocols of one simulated node.
@@ -216,8 +215,7 @@ private:
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL std::optional<trace::node_id> host_network::find(std::string_view name) {
-    if (const auto known = ids_.find(name); known != ids_.end())
-        return static_cast<trace::node_id>(known->second);
+    if (const auto known = ids_.find(name); known != ids_.end()) return known->second;
     const std::optional<trace::node_id> id = world_->find(name);
     if (id.has_value()) ids_[world_->at(*id).name()] = *id;
     return id;

@@ -13,6 +13,7 @@
 #include <coroutine>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -166,6 +167,7 @@ private:
 
     void start();
     void crash();
+    void end_program();
     void halt(node_state how);
     void resume();
     [[nodiscard]] bool is_up() const noexcept { return state_ == node_state::up && !doomed_; }
@@ -192,8 +194,8 @@ private:
     node_clock clock_;
     rng random_;
     sim::disk disk_;
-    callback<detail::program*(node&)> make_program_;
-    detail::program* program_ = nullptr;
+    callback<std::unique_ptr<detail::program>(node&)> make_program_;
+    std::unique_ptr<detail::program> program_;
     node_state state_ = node_state::down;
     std::uint64_t incarnation_ = 0;
     bool running_ = false;
@@ -297,7 +299,15 @@ inline node_environment node::environment() noexcept { return node_environment(*
 
 #if COTERIE_DETAIL_DEFINITIONS
 
-COTERIE_DETAIL_DECL node::~node() { delete program_; }
+COTERIE_DETAIL_DECL node::~node() = default;
+
+COTERIE_DETAIL_DECL void node::end_program() {
+    program_.reset();
+    deadlines_.clear();
+    cancelled_ = 0;
+    // What dies with a timer may still ask after timers.
+    std::exchange(timers_, {});
+}
 
 COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
     return clock_.wall(events_->now());
@@ -319,11 +329,7 @@ COTERIE_DETAIL_DECL void node::crash() {
     events_->tell(trace::trace_kind::crash, id_, {});
     // What is destroyed here may ask for a restart, which comes afterwards.
     running_ = true;
-    delete std::exchange(program_, nullptr);
-    deadlines_.clear();
-    cancelled_ = 0;
-    // What dies with a timer may still ask after timers.
-    std::exchange(timers_, {});
+    end_program();
     running_ = doomed_ = false;
     disk_.crash();
     for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);

@@ -28,6 +28,7 @@
 #include <concepts>
 #include <cstdint>
 #include <initializer_list>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -224,7 +225,7 @@ private:
     friend class nemesis;
 
     trace::node_id add_machine(std::string_view name,
-                               callback<detail::program*(node&)> make_program);
+                               callback<std::unique_ptr<detail::program>(node&)> make_program);
     void forget(const detail::any_network& c);
     void on_event(std::uint64_t token) override;
     void tell_links();
@@ -235,7 +236,7 @@ private:
     wall_time start_;
     detail::world_events events_;
     detail::slot_table<callback<void()>> callbacks_;
-    std::vector<node*> nodes_;
+    std::vector<std::unique_ptr<node>> nodes_;
     std::vector<detail::any_network*> networks_;
     sim::links links_;
     /// Of each node, its part in the last partition; empty if there is none.
@@ -287,11 +288,11 @@ template <class Program, class... Arguments>
 trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
     using kept = std::tuple<Arguments...>;
     return add_machine(
-        name,
-        [kept =
-             kept(std::forward<Arguments>(arguments)...)](node& self) mutable -> detail::program* {
+        name, [kept = kept(std::forward<Arguments>(arguments)...)](node& self) mutable {
             return std::apply(
-                [&](auto&... each) { return new detail::program_of<Program>(self, each...); },
+                [&](auto&... each) {
+                    return std::make_unique<detail::program_of<Program>>(self, each...);
+                },
                 kept);
         });
 }
@@ -299,20 +300,20 @@ trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
 template <std::invocable<node&> Start>
 trace::node_id world::add(std::string_view name, Start start) {
     using result = std::invoke_result_t<Start&, node&>;
-    return add_machine(name, [start = std::move(start)](node& self) mutable -> detail::program* {
+    return add_machine(name, [start = std::move(start)](node& self) mutable {
         if constexpr (std::is_void_v<result>) {
             start(self);
             // All that it leaves behind is timers and handlers.
-            return new detail::program_of<nothing>();
+            return std::make_unique<detail::program_of<nothing>>();
         } else {
-            return new detail::program_of<result>(start(self));
+            return std::make_unique<detail::program_of<result>>(start(self));
         }
     });
 }
 
 template <class T>
 T* world::program(trace::node_id id) {
-    detail::program* const p = at(id).program_;
+    detail::program* const p = at(id).program_.get();
     if (p == nullptr) return nullptr;
     COTERIE_ASSERT(coterie::detail::is_tag_of<T>(p->type()));
     return static_cast<T*>(p->object());
@@ -344,7 +345,12 @@ bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL world::~world() {
-    for (node* n : nodes_) delete n;
+    // The destructors of users' objects may use any node, so they run while all nodes exist.
+    for (const auto& n : nodes_) {
+        n->end_program();
+        n->make_program_.reset();
+    }
+    nodes_.clear();
     for (detail::any_network* n : networks_) n->on_end_of_world();
 }
 
@@ -352,19 +358,19 @@ COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
     std::erase(networks_, &c);
     events_.forget(c);
     const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
-    for (node* n : nodes_) {
+    for (const auto& n : nodes_) {
         std::erase_if(n->deferred_, is_its);
         std::erase_if(n->unsent_, is_its);
     }
 }
 
 COTERIE_DETAIL_DECL trace::node_id world::add_machine(
-    std::string_view name, callback<detail::program*(node&)> make_program) {
+    std::string_view name, callback<std::unique_ptr<detail::program>(node&)> make_program) {
     const trace::node_id id = node_count();
     const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
     const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
-    node* const n = new node(*this, events_, id, name, clock, seed());
-    nodes_.push_back(n);
+    nodes_.push_back(std::unique_ptr<node>(new node(*this, events_, id, name, clock, seed())));
+    node* const n = nodes_.back().get();
     disciplines_.push_back(0);
     links_.set_node_count(node_count());
     if (recorder() != nullptr) recorder()->name_node(id, name);
@@ -376,7 +382,7 @@ COTERIE_DETAIL_DECL trace::node_id world::add_machine(
 
 COTERIE_DETAIL_DECL std::optional<trace::node_id> world::find(
     std::string_view name) const noexcept {
-    for (const node* n : nodes_)
+    for (const auto& n : nodes_)
         if (n->name() == name) return n->id();
     return {};
 }
@@ -504,7 +510,7 @@ COTERIE_DETAIL_DECL void world::release_held(trace::node_id from, trace::node_id
 COTERIE_DETAIL_DECL void world::record_to(trace::trace* recorder) {
     events_.record_to(recorder);
     if (recorder == nullptr) return;
-    for (const node* n : nodes_) recorder->name_node(n->id(), n->name());
+    for (const auto& n : nodes_) recorder->name_node(n->id(), n->name());
 }
 
 // A cut between two parts needs no word of its own.

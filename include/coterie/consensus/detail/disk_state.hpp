@@ -425,11 +425,11 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
     auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
     state_store& store = store_of(r);
     store.is_recording_ = !outgoing_.empty();
-    for (const auto* task : r.tasks_.all) store.is_recording_ |= task->wants_changes;
+    for (const auto& task : r.tasks_.all) store.is_recording_ |= task->wants_changes;
     raft.apply_before(end, now, out, take);
     store.is_recording_ = false;
     for (outgoing& o : outgoing_) o.rows.add_changes(store.changes_);
-    for (auto* task : r.tasks_.all)
+    for (const auto& task : r.tasks_.all)
         if (task->wants_changes) task->take_changes(store.changes_);
     store.changes_.clear();
     uncommitted_bytes_ += r.applied_bytes_ - before;

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -61,14 +62,14 @@ class replica_digest final : public replica_task<R> {
 public:
     /// Takes an entry of a comparison, while it is applied.
     static void take_entry(R& r, std::uint64_t index, std::uint64_t word) {
-        for (replica_task<R>* task : r.tasks_.all) task->take(index, word);
+        for (const auto& task : r.tasks_.all) task->take(index, word);
         if (!check_word::is(check_word::request, word)) return;
         // Only the last request counts. Otherwise a node that catches up would hash its state for each old one.
         for (std::uint64_t i = index + 1; i <= r.raft_.committed(); ++i)
             if (const auto& e = r.raft_.log().command_at(i);
                 check_word::is_in(e) && check_word::is(check_word::request, e.sequence))
                 return;
-        r.tasks_.all.push_back(new replica_digest(r, index));
+        r.tasks_.all.push_back(std::unique_ptr<replica_task<R>>(new replica_digest(r, index)));
     }
     /// Appends entries to the log, or loses them.
     static void propose(R& r, std::span<const typename R::entry> entries, steady_time now,

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -57,24 +58,21 @@ struct replica_tasks {
         all.swap(other.all);
         return *this;
     }
-    ~replica_tasks() {
-        for (const replica_task<R>* task : all) delete task;
-    }
+    ~replica_tasks() = default;
 
     void settle(R& r, steady_time now, typename R::output& out) {
-        std::erase_if(all, [&](replica_task<R>* task) {
-            if (task->settle(r, now, out)) return false;
-            delete task;
-            return true;
-        });
+        for (auto at = all.begin(); at != all.end();) {
+            const bool goes_on = (*at)->settle(r, now, out);
+            at = goes_on ? at + 1 : all.erase(at);
+        }
     }
     [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
-        for (replica_task<R>* task : all)
-            if (task->number == number && !task->is_cancelled) return task;
+        for (const auto& task : all)
+            if (task->number == number && !task->is_cancelled) return task.get();
         return nullptr;
     }
 
-    std::vector<replica_task<R>*> all;  // It owns them. <memory> would slow down the compilation.
+    std::vector<std::unique_ptr<replica_task<R>>> all;
 };
 
 }  // namespace detail

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,7 +14,6 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/basic_host.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
@@ -32,34 +32,29 @@ template <hostable_protocol P>
 expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     assert_own_thread();
     if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
-    group_commit* log = nullptr;
+    std::unique_ptr<group_commit> log;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
         constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
         if (opened.has_value()) {
-            log = new group_commit(*opened);
+            log = std::make_unique<group_commit>(*opened);
         } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
             return unexpected(opened.error());
         }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
-        const host_traits told = traits_for(protocol_name, log, detail::tag_of<P>);
-        detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
+        const host_traits told = traits_for(protocol_name, log.get(), detail::tag_of<P>);
+        p.run_on(told);
     }
-    auto* const added = detail::on_exception(
-        [&] { return new hosted<P>(*this, std::string(protocol_name), std::move(p)); },
-        [&] { delete log; });
-    added->log_ = log;
+    std::unique_ptr<detail::any_hosted> owned(
+        new hosted<P>(*this, std::string(protocol_name), std::move(p)));
+    auto* const added = static_cast<hosted<P>*>(owned.get());
+    added->log_ = std::move(log);
     if constexpr (persistent_protocol<P>) {
-        // The log holds its directory, so an exception must not leave it open.
-        auto bad = detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
-        if (bad.has_value()) {
-            delete added;
-            return unexpected(*std::move(bad));
-        }
+        if (auto bad = added->recover()) return unexpected(*std::move(bad));
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
-    adopt(added);
+    adopt(owned.release());
     return added;
 }
 

@@ -131,7 +131,7 @@ COTERIE_DETAIL_DECL detail::any_hosted::any_hosted(host& on, std::string name,
                                                    const type_tag* type) noexcept
     : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
 
-COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() { delete log_; }
+COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() = default;
 
 COTERIE_DETAIL_DECL bool detail::any_hosted::cancel(call_id id) {
     host_->assert_own_thread();

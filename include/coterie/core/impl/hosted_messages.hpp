@@ -155,7 +155,7 @@ COTERIE_DETAIL_DECL void host::change_stream(const std::string& peer, stream_sta
 COTERIE_DETAIL_DECL std::uint8_t detail::any_hosted::version_of_peer(const std::string& peer,
                                                                      std::uint8_t oldest) const {
     const auto known = versions_.find(peer);
-    return known == versions_.end() ? oldest : static_cast<std::uint8_t>(known->second);
+    return known == versions_.end() ? oldest : known->second;
 }
 
 COTERIE_DETAIL_DECL void detail::any_hosted::set_version_of_peer(const std::string& peer,

@@ -191,7 +191,7 @@ void basic_replicated<S, M>::forget(request& r) {
 // After a state from elsewhere: this node has not seen the entries in which its commands were applied.
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish_known(output& out) {
-    for (auto* task : tasks_.all) task->is_state_replaced = true;
+    for (const auto& task : tasks_.all) task->is_state_replaced = true;
     if (session_ == 0) return;
     const bool is_open = sessions_.contains(session_);
     const std::uint64_t end = first_ + (requests_.size() - begin_);

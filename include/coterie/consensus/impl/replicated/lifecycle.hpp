@@ -109,7 +109,7 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
     steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
                                  time_at_, verifying_.due_at()});
     if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
-    for (const auto* task : tasks_.all) next = std::min(next, task->wake_at);
+    for (const auto& task : tasks_.all) next = std::min(next, task->wake_at);
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
