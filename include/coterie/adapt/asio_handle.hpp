@@ -36,6 +36,7 @@
 #include <coterie/core/call_error.hpp>  // IWYU pragma: export
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/host.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
@@ -132,9 +133,8 @@ private:
             waiting->finish(std::move(result));
         };
         // The host may be gone by now. The mailbox then refuses the call, and nothing uses `target_`.
-        mailed->request =
-            std::make_unique<coterie::detail::typed_call<hosted<P>, Call, decltype(done)>>(
-                target_, std::move(what), cancel_at.value_or(deadline), done);
+        mailed->request = coterie::detail::make_call(target_, std::move(what),
+                                                     cancel_at.value_or(deadline), done);
         if constexpr (requires { requires Call::can_undo; }) {
             mailed->undo = [self = *this](const typename Call::result& result) {
                 const auto undo = [value = *result](P& protocol, steady_time now, auto& out) {

@@ -337,8 +337,8 @@ inline expected<flexible_quorums, configuration_errc> read_rules(const configura
     if (!elections.has_value()) return unexpected(elections.error());
     const auto commits = read_rule(c.commit_rule, c.voters);
     if (!commits.has_value()) return unexpected(commits.error());
-    for (const quorum::expression& other : {*elections, *commits}) {
-        const auto meet = check_meeting(*elections, other);
+    for (const quorum::expression* other : {&*elections, &*commits}) {
+        const auto meet = check_meeting(*elections, *other);
         if (!meet.has_value()) return unexpected(meet.error());
     }
     return flexible_quorums{*elections, *commits};

@@ -439,13 +439,13 @@ COTERIE_DETAIL_DECL void disk::crash(content& c) {
 
 COTERIE_DETAIL_DECL disk::content* disk::draw_durable(std::string_view path) {
     const std::string prefix = std::string(path) + '/';
-    std::vector<content*> found;
+    std::vector<file_id> found;
     for (const auto& [name, id] : durable_names_)
         if ((name == path || name.starts_with(prefix)) && !contents_.at(id).durable.empty())
-            found.push_back(&contents_.at(id));
+            found.push_back(id);
     if (found.empty()) return nullptr;
-    if (found.size() == 1) return found.front();
-    return found[static_cast<std::size_t>(uniform_below(random_, found.size()))];
+    if (found.size() == 1) return &contents_.at(found.front());
+    return &contents_.at(found[static_cast<std::size_t>(uniform_below(random_, found.size()))]);
 }
 
 COTERIE_DETAIL_DECL void disk::corrupt(std::string_view path) {

@@ -281,6 +281,11 @@ private:
     Object object_;
 };
 
+template <class Object, class... Arguments>
+std::unique_ptr<program> make_program(Arguments&&... arguments) {
+    return std::unique_ptr<program>(new program_of<Object>(std::forward<Arguments>(arguments)...));
+}
+
 }  // namespace detail
 
 template <class Program, class... Arguments>
@@ -290,10 +295,7 @@ trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
     return add_machine(
         name, [kept = kept(std::forward<Arguments>(arguments)...)](node& self) mutable {
             return std::apply(
-                [&](auto&... each) {
-                    return std::make_unique<detail::program_of<Program>>(self, each...);
-                },
-                kept);
+                [&](auto&... each) { return detail::make_program<Program>(self, each...); }, kept);
         });
 }
 
@@ -304,9 +306,9 @@ trace::node_id world::add(std::string_view name, Start start) {
         if constexpr (std::is_void_v<result>) {
             start(self);
             // All that it leaves behind is timers and handlers.
-            return std::make_unique<detail::program_of<nothing>>();
+            return detail::make_program<nothing>();
         } else {
-            return std::make_unique<detail::program_of<result>>(start(self));
+            return detail::make_program<result>(start(self));
         }
     });
 }

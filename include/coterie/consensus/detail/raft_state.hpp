@@ -103,8 +103,8 @@ struct raft_state {
     raft_state(raft_identity identity, raft_options options);
     raft_state(const raft_state& other);
     raft_state(raft_state&& other) noexcept;
-    raft_state& operator=(const raft_state& other);
-    raft_state& operator=(raft_state&& other) noexcept;
+    raft_state& operator=(const raft_state& other) = default;
+    raft_state& operator=(raft_state&& other) noexcept = default;
     ~raft_state();
 
     // Calls. Here and below, `first`, `last` and `next` are indexes of the log.

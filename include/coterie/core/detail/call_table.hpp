@@ -116,4 +116,9 @@ private:
     std::map<std::uint64_t, call_id> moved_;
 };
 
+/// Makes an entry for the table of `hosted`, from a call object and its callback.
+template <class Hosted, class Call, class Done>
+call_table::owned_call make_call(Hosted* hosted, Call call, std::optional<steady_time> deadline,
+                                 Done done);
+
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -101,6 +101,14 @@ private:
     std::optional<result> result_;
 };
 
+// `make_unique` would compile another kind of `unique_ptr` for each call and callback.
+template <class Hosted, class Call, class Done>
+call_table::owned_call make_call(Hosted* hosted, Call call, std::optional<steady_time> deadline,
+                                 Done done) {
+    return call_table::owned_call(
+        new typed_call<Hosted, Call, Done>(hosted, std::move(call), deadline, std::move(done)));
+}
+
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL call_table::call_table(host& on, any_hosted& owner) noexcept

@@ -4,7 +4,6 @@
 // How a program and its host call a hosted protocol, and what an exception does then. core/host.hpp includes this header.
 
 #include <concepts>
-#include <memory>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -19,7 +18,6 @@
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/hosted.hpp>
-#include <coterie/core/impl/call_table.hpp>
 #include <coterie/core/protocol.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -118,8 +116,8 @@ template <class Call, class Done>
 call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Done done) {
     host_->assert_own_thread();
     const detail::counted_scope beginning(calls_.beginnings);
-    detail::call_table::owned_call made = std::make_unique<detail::typed_call<hosted, Call, Done>>(
-        this, std::move(what), deadline, std::move(done));
+    detail::call_table::owned_call made =
+        detail::make_call(this, std::move(what), deadline, std::move(done));
     return call([&](P&, steady_time, output&) { return calls_.begin(made); });
 }
 

@@ -219,9 +219,6 @@ COTERIE_DETAIL_DECL void detail::raft_state::note_start(steady_time now) {
 
 COTERIE_DETAIL_DECL detail::raft_state::raft_state(const raft_state&) = default;
 COTERIE_DETAIL_DECL detail::raft_state::raft_state(raft_state&&) noexcept = default;
-COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(const raft_state&) = default;
-COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(raft_state&&) noexcept =
-    default;
 COTERIE_DETAIL_DECL detail::raft_state::~raft_state() = default;
 
 #endif  // COTERIE_DETAIL_DEFINITIONS

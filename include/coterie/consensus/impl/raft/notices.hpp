@@ -124,7 +124,7 @@ void basic_raft<C, E, M>::take_removal(const notice& n, steady_time now, output&
     // An empty node is being repaired or added, and may still change its cluster.
     if (last_index() == 0) return;
     if (is_removed() || n.members.contains(identity_.name) || is_member_after(n)) return;
-    removal_ = n;
+    removal_.emplace(n);
     follow(term_, {}, now, out);
     fail_reads(out);
     // Then this node's commands before the removal still get their results.
