@@ -11,6 +11,7 @@
 
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/wire.hpp>
@@ -36,7 +37,8 @@ public:
     template <class Command>
     expected<void, raft_errc> operator()(const Command& c) {
         if constexpr (std::is_integral_v<Command>) return {};
-        bytes_.clear();
+        // If the buffer were cleared before its use, g++ 12 would warn at -O3 of an overflow that cannot happen.
+        const coterie::detail::scope_exit clear([this] { bytes_.clear(); });
         writer w(bytes_);
         codec<Command>::encode(w, c);
         const bool fits = bytes_.size() <= max_encoding_;
