@@ -3,6 +3,9 @@
 
 // The replicator's exchange with its peers. Its functions are defined in impl/replicator/: mesh_links.hpp has the peers and
 // the messages, mesh_relay.hpp passes on the deltas of others, and mesh_sync.hpp fetches what this node lacks.
+//
+// The mesh keeps two independent facts about a former peer. An absent node may have updates or lack some, so readiness and
+// stops wait for it. A link that `has_left` only takes the node's last deltas. An absent node that sends again may get such a link.
 
 #include <algorithm>
 #include <chrono>
