@@ -3,25 +3,22 @@
 
 // The thread that writes for adapt/sqlite_state.hpp: its changes, its checkpoints, and the copies of other nodes.
 
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include <coterie/adapt/detail/sqlite/job_thread.hpp>
 #include <coterie/adapt/detail/sqlite/state_changes.hpp>
 #include <coterie/adapt/detail/sqlite/state_folder.hpp>
 #include <coterie/adapt/detail/sqlite/state_reader.hpp>
 #include <coterie/adapt/detail/sqlite/state_rows.hpp>
 #include <coterie/adapt/sqlite_error.hpp>
 #include <coterie/consensus/state_store.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/expected.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -45,13 +42,6 @@ public:
         : settings_(s), folder_(std::move(directory), s.vfs, s.write_cache_bytes) {
         open_readers();
         error_ = folder_.error();
-        if (!error_) thread_ = std::thread([this] { run(); });
-    }
-    state_worker(const state_worker&) = delete;
-    state_worker& operator=(const state_worker&) = delete;
-    ~state_worker() {
-        change([this] { is_stopping_ = true; });
-        if (thread_.joinable()) thread_.join();
     }
 
     [[nodiscard]] state_reader& prefetcher() noexcept { return prefetcher_; }
@@ -86,44 +76,30 @@ private:
     void change(F f) {
         const std::lock_guard lock(mutex_);
         f();
-        wake_.notify_one();
     }
-    void post(callback<void()> job) {
-        change([&] { jobs_.push_back(std::move(job)); });
+    template <class Job>
+    void post(Job job) {
+        thread_.post([this, job = std::move(job)]() mutable {
+            if (folder_.error()) return;
+            job();
+            change([this] { error_ = folder_.error(); });
+        });
     }
-    void run();
     void open_readers(std::uint64_t index = 0);
 
     const settings settings_;
     state_folder folder_;  // The thread has it for itself.
     state_reader prefetcher_;
 
-    std::mutex mutex_;  // It guards the rest.
-    std::condition_variable wake_;
-    std::deque<callback<void()>> jobs_;  // The first one is running.
+    std::mutex mutex_;  // It guards what `poll` reports.
     std::optional<sqlite_error> error_;
-    bool is_stopping_ = false;
     bool is_writing_ = false;
     std::uint64_t durable_ = 0;
     std::size_t waiting_bytes_ = 0;
     std::unique_ptr<state_rows> next_reader_;
-    std::thread thread_;
-};
 
-inline void state_worker::run() {
-    std::unique_lock lock(mutex_);
-    for (;;) {
-        wake_.wait(lock, [this] { return is_stopping_ || !jobs_.empty(); });
-        if (is_stopping_ || error_) return;
-        callback<void()> job = std::move(jobs_.front());
-        lock.unlock();
-        job();
-        job = {};
-        lock.lock();
-        jobs_.pop_front();
-        error_ = folder_.error();
-    }
-}
+    job_thread thread_;
+};
 
 inline void state_worker::open_readers(std::uint64_t index) {
     auto reader = folder_.open_reader(settings_.read_cache_bytes);
@@ -139,7 +115,7 @@ inline auto state_worker::poll() -> expected<report, sqlite_error> {
     const std::lock_guard lock(mutex_);
     if (error_) return unexpected(*error_);
     return report{.progress = {.durable = durable_,
-                               .is_busy = !jobs_.empty(),
+                               .is_busy = thread_.is_busy(),
                                .copy_has_room = waiting_bytes_ < most_waiting_bytes,
                                .is_replaced = next_reader_ != nullptr,
                                .prefetched = prefetcher_.done()},
