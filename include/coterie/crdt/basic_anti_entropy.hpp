@@ -15,8 +15,8 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/counted_scope.hpp>
 #include <coterie/core/detail/deprecated.hpp>
-#include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
@@ -89,8 +89,7 @@ public:
     expected<void, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         exchange_.make_room();
-        ++updates_;
-        const coterie::detail::scope_exit updated([this] { --updates_; });
+        const coterie::detail::counted_scope updating(updates_);
         detail::transaction<State> work(exchange_.state());
         auto delta = detail::apply_change(work, exchange_.state(), f);
         if (!delta.has_value()) return unexpected(delta.error());
