@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -41,7 +42,7 @@ void reserve_one(std::vector<T>& v) {
 /// What is kept of a member.
 struct member_row {
     // What it has last said of itself, encoded as news: so it is passed on by copying it. Null: the row is free.
-    std::byte* announcement = nullptr;
+    std::unique_ptr<std::byte[]> announcement;
     std::uint64_t incarnation = 0;
     std::uint64_t profile_incarnation = 0;  // of the announcement
     steady_time since;                      // when it came into its state
@@ -56,14 +57,16 @@ struct member_row {
     bool is_contested = false;
     bool is_removed = false;  // its state is `left`, and its profile is that of `removed_process`
 
-    [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
+    [[nodiscard]] std::span<const std::byte> news() const noexcept {
+        return {announcement.get(), size};
+    }
     [[nodiscard]] std::span<const std::byte> profile() const noexcept {
         return news().last(profile_size);
     }
     /// It stands after the kind of the news and its own length, a byte each.
     [[nodiscard]] std::string_view name() const noexcept {
         const auto length = static_cast<std::size_t>(announcement[1]);
-        return {reinterpret_cast<const char*>(announcement + 2), length};
+        return {reinterpret_cast<const char*>(announcement.get() + 2), length};
     }
 };
 
@@ -200,13 +203,6 @@ class member_rows final : public member_list {
 public:
     using member_list::row_id;
 
-    member_rows() = default;
-    member_rows(member_rows&&) = default;
-    member_rows& operator=(member_rows&&) = delete;
-    ~member_rows() {
-        for (const member_row& row : rows_) delete[] row.announcement;
-    }
-
     [[nodiscard]] const member_row& operator[](row_id id) const { return rows_[id]; }
     [[nodiscard]] member_row& operator[](row_id id) { return rows_[id]; }
     /// Has the memory of some rows fetched.
@@ -215,7 +211,7 @@ public:
     }
     /// The same for what they have said of themselves. It waits for the rows.
     void prefetch_news(std::span<const row_id> ids) const noexcept {
-        for (const row_id id : ids) coterie::detail::prefetch(rows_[id].announcement);
+        for (const row_id id : ids) coterie::detail::prefetch(rows_[id].announcement.get());
     }
     [[nodiscard]] std::optional<row_id> id_of(std::string_view name) const {
         return find_row(name);
@@ -254,7 +250,7 @@ public:
         index_.erase(hash_of(index_.key(), row.name()), id);
         drop_out(list_of(row.state), row.place);
         --counts_[static_cast<std::size_t>(row.state)];
-        delete[] std::exchange(row.announcement, nullptr);
+        row.announcement.reset();
         reserve_one(free_);
         free_.push_back(id);
     }
@@ -272,10 +268,10 @@ public:
             .encode(w);
         if (encoded_.size() != row.size) {
             // The name may be a view of the old one, which was read by now.
-            delete[] std::exchange(row.announcement, new std::byte[encoded_.size()]);
+            row.announcement = std::make_unique<std::byte[]>(encoded_.size());
             row.size = static_cast<std::uint16_t>(encoded_.size());
         }
-        std::ranges::copy(encoded_, row.announcement);
+        std::ranges::copy(encoded_, row.announcement.get());
         row.profile_size = static_cast<std::uint16_t>(news.profile.size());
         row.profile_incarnation = news.profile_incarnation;
     }
