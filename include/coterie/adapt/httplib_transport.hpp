@@ -127,7 +127,8 @@ inline httplib_transport::httplib_transport(const std::string& server,
                 SSL_CTX_use_certificate_chain_file(context, security.certificate.c_str());
             // The library reads the authorities again when it connects, and reports an error then.
             if (!authorities_.empty()) detail::trust_authorities(context, authorities_);
-            detail::apply_name_constraints(context, at_.host);
+            // The context keeps this pointer, so the host must not change.
+            SSL_CTX_set_cert_verify_callback(context, detail::verify_peer, at_.host.data());
             take(std::move(secure));
             return;
         }

@@ -65,22 +65,21 @@ inline bool trust_authorities(SSL_CTX* context, const std::string& path) {
     return true;
 }
 
-/// Verifies the chain of a server as OpenSSL does, and also that its CAs may name the host that was dialed.
-inline bool verify_server(X509_STORE_CTX* verification, const char* host) {
-    if (X509_verify_cert(verification) != 1) return false;
+/// Verifies the chain of a peer as OpenSSL does, and also that its CAs may name the host that was dialed.
+///
+/// This is a callback for `SSL_CTX_set_cert_verify_callback`, whose argument is the host as a C string. If the argument
+/// is null, the host is that of the connection. A node's connection has none, since a node says its name after the handshake.
+inline int verify_peer(X509_STORE_CTX* verification, void* dialed_host) {
+    const char* host = static_cast<const char*>(dialed_host);
+    if (host == nullptr)
+        host = X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(verification), 0);
+    if (X509_verify_cert(verification) != 1) return 0;
+    if (host == nullptr) return 1;
     const std::vector<X509*> chain = certificates_in(X509_STORE_CTX_get0_chain(verification));
     // OpenSSL has applied the constraints to the IP addresses of the certificate.
-    if (X509_check_ip_asc(chain[0], host, 0) == 1 || permits_name(chain, host)) return true;
+    if (X509_check_ip_asc(chain[0], host, 0) == 1 || permits_name(chain, host)) return 1;
     X509_STORE_CTX_set_error(verification, X509_V_ERR_PERMITTED_VIOLATION);
-    return false;
-}
-
-/// Lets a client's context use `verify_server` for one host. Requires: the string outlives the context, unchanged.
-inline void apply_name_constraints(SSL_CTX* context, std::string& host) {
-    const auto verify = [](X509_STORE_CTX* verification, void* name) {
-        return verify_server(verification, static_cast<const char*>(name)) ? 1 : 0;
-    };
-    SSL_CTX_set_cert_verify_callback(context, verify, host.data());
+    return 0;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail

@@ -9,7 +9,6 @@
 #include <openssl/ssl.h>
 #include <openssl/types.h>
 #include <openssl/x509.h>
-#include <openssl/x509_vfy.h>
 
 #include <ctime>
 #include <memory>
@@ -35,14 +34,6 @@ inline unexpected<tls_error> refuse_tls_file(tls_errc code, const std::string& p
         why.append(" (").append(reason).append(")");
     }
     return unexpected(tls_error{code, path + ": " + why});
-}
-
-/// Only the client of a store names a host here. A node says its name after the handshake.
-inline int verify_peer(X509_STORE_CTX* verification, void* /*unused*/) {
-    const char* const host =
-        X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(verification), 0);
-    if (host == nullptr) return X509_verify_cert(verification);
-    return verify_server(verification, host) ? 1 : 0;
 }
 
 /// Makes a context for both ends of connections.
