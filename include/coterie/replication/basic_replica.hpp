@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,7 +29,6 @@
 #include <coterie/replication/clock.hpp>
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/cluster_clock.hpp>
-#include <coterie/replication/detail/leaderless/fifo.hpp>
 #include <coterie/replication/detail/leaderless/handover_window.hpp>
 #include <coterie/replication/detail/leaderless/message_parts.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
@@ -498,7 +498,7 @@ private:
     ring_view view_;
     std::uint64_t newest_ring_ = 0;  // by which it was sent something
     std::uint64_t needed_ring_ = 0;  // see replica_status::needs_ring
-    detail::fifo<task> waiting_;
+    std::list<task> waiting_;        // With a deque, a move of the replica could throw.
     std::vector<held_answer> unsynced_;
     std::size_t covered_ = 0;  // of unsynced_, by the sync that is under way
     bool is_syncing_ = false;

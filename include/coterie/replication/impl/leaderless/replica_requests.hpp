@@ -111,7 +111,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
-    waiting_.push(std::move(t));
+    waiting_.push_back(std::move(t));
     o.limits = limits_;
     o.purgeable = purgeable();
     // Without other replicas, a damaged row is all that is left of its key.

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -29,7 +30,10 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
                                                output& out) {
     COTERIE_ASSERT(!waiting_.empty());
-    const task t = waiting_.pop();
+    // The task leaves the queue by splicing, since a move of its key may throw.
+    std::list<task> finished;
+    finished.splice(finished.end(), waiting_, waiting_.begin());
+    const task& t = finished.front();
     if (t.what == purpose::question) return on_question(now, out);
     for (const std::uint64_t token : result.damaged) on_damaged(token, now, out);
     if (!result.outcome.has_value()) return on_failure(t, result, now, out);
