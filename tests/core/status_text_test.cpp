@@ -39,6 +39,15 @@ TEST_CASE("fields stand on one line, with a space between them") {
     CHECK(out == "first line\npeers=3");
 }
 
+TEST_CASE("a list of members gives each field the name of its member") {
+    const int peers = 3;
+    const bool is_ready = true;
+    const std::string leader = "a, b";
+    std::string out;
+    COTERIE_DETAIL_APPEND_FIELDS(out, peers, leader, is_ready);
+    CHECK(out == "peers=3 leader=\"a, b\" is_ready=1");
+}
+
 TEST_CASE("numbers of each kind are in decimal, yes and no are 1 and 0") {
     CHECK(field(std::numeric_limits<std::uint64_t>::max()) == "x=18446744073709551615");
     CHECK(field(std::numeric_limits<std::int64_t>::min()) == "x=-9223372036854775808");

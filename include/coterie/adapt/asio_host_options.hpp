@@ -154,22 +154,10 @@ struct network_status {
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
-        append_field(out, "peers", peers);
-        append_field(out, "sessions", sessions);
-        append_field(out, "connections", connections);
-        append_field(out, "bytes_sent", bytes_sent);
-        append_field(out, "bytes_received", bytes_received);
-        append_field(out, "unknown_peer", unknown_peer);
-        append_field(out, "unreachable", unreachable);
-        append_field(out, "queue_full", queue_full);
-        append_field(out, "too_large", too_large);
-        append_field(out, "broken", broken);
-        append_field(out, "bad_packets", bad_packets);
-        append_field(out, "refused_connections", refused_connections);
-        append_field(out, "foreign_handshakes", foreign_handshakes);
-        append_field(out, "failed_address_writes", failed_address_writes);
-        append_field(out, "peers_without_udp", peers_without_udp);
-        append_field(out, "failed_tls_handshakes", failed_tls_handshakes);
+        COTERIE_DETAIL_APPEND_FIELDS(
+            out, peers, sessions, connections, bytes_sent, bytes_received, unknown_peer,
+            unreachable, queue_full, too_large, broken, bad_packets, refused_connections,
+            foreign_handshakes, failed_address_writes, peers_without_udp, failed_tls_handshakes);
         if (certificate_time_left.has_value())
             append_field(out, "certificate_seconds_left", certificate_time_left->count());
     }

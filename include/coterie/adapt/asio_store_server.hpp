@@ -94,9 +94,7 @@ struct store_server_status {
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
-        append_field(out, "clients", clients);
-        append_field(out, "requests", requests);
-        append_field(out, "refused", refused);
+        COTERIE_DETAIL_APPEND_FIELDS(out, clients, requests, refused);
         if (certificate_time_left.has_value())
             append_field(out, "certificate_seconds_left", certificate_time_left->count());
     }

@@ -48,10 +48,7 @@ struct etcd_protocol_status {
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
-        append_field(out, "requests", requests);
-        append_field(out, "logins", logins);
-        append_field(out, "waiting", waiting);
-        append_field(out, "watches", watches);
+        COTERIE_DETAIL_APPEND_FIELDS(out, requests, logins, waiting, watches);
     }
 };
 

@@ -67,11 +67,7 @@ struct client_status {
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
-        append_field(out, "lease", lease);
-        append_field(out, "lost_leases", lost_leases);
-        append_field(out, "requests", requests);
-        append_field(out, "waiting", waiting);
-        append_field(out, "tasks", tasks);
+        COTERIE_DETAIL_APPEND_FIELDS(out, lease, lost_leases, requests, waiting, tasks);
     }
 };
 

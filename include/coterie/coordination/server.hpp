@@ -90,11 +90,7 @@ struct server_status {
 
     /// Appends name=value for each field.
     void append_to(std::string& out) const {
-        append_field(out, "revision", revision);
-        append_field(out, "keys", keys);
-        append_field(out, "leases", leases);
-        append_field(out, "waiting", waiting);
-        append_field(out, "refused", refused);
+        COTERIE_DETAIL_APPEND_FIELDS(out, revision, keys, leases, waiting, refused);
     }
 };
 

@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -56,6 +57,23 @@ COTERIE_DETAIL_CONSTEXPR void append_value(std::string& out, std::string_view te
         append_json(out, text);
     }
 }
+
+/// Removes the first name from a list such as "sent, received", and returns that name.
+constexpr std::string_view take_field_name(std::string_view& names) noexcept {
+    const std::string_view name = names.substr(0, names.find(','));
+    const std::size_t next = names.find_first_not_of(", ", name.size());
+    names.remove_prefix(std::min(next, names.size()));
+    return name;
+}
+
+template <status_value... T>
+constexpr void append_fields(std::string& out, std::string_view names, const T&... values) {
+    (coterie::append_field(out, take_field_name(names), values), ...);
+}
+
+/// Calls `append_field` for each of the listed members, with the member's name as the name of the field.
+#define COTERIE_DETAIL_APPEND_FIELDS(out, ...) \
+    ::coterie::detail::append_fields(out, #__VA_ARGS__, __VA_ARGS__)
 
 }  // namespace detail
 

@@ -72,17 +72,9 @@ struct anti_entropy_status {
 // --- details ---------------------------------------------------------------------------------------
 
 inline void anti_entropy_status::append_to(std::string& out) const {
-    append_field(out, "peers", peers);
-    append_field(out, "peers_behind", peers_behind);
-    append_field(out, "buffered", buffered);
-    append_field(out, "early", early);
-    append_field(out, "deltas_sent", deltas_sent);
-    append_field(out, "states_sent", states_sent);
-    append_field(out, "questions_sent", questions_sent);
-    append_field(out, "refused_unknown_peer", refused_unknown_peer);
-    append_field(out, "refused_never_sent", refused_never_sent);
-    append_field(out, "refused_ends_too_early", refused_ends_too_early);
-    append_field(out, "refused_reused_dot", refused_reused_dot);
+    COTERIE_DETAIL_APPEND_FIELDS(out, peers, peers_behind, buffered, early, deltas_sent,
+                                 states_sent, questions_sent, refused_unknown_peer,
+                                 refused_never_sent, refused_ends_too_early, refused_reused_dot);
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
     if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);

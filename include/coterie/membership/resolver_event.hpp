@@ -94,10 +94,7 @@ struct resolver_status {
     /// Appends a line of name=value pairs.
     void append_to(std::string& out) const {
         append_field(out, "state", describe(state));
-        append_field(out, "epoch", epoch);
-        append_field(out, "counted", counted);
-        append_field(out, "down", down);
-        append_field(out, "responding", responding);
+        COTERIE_DETAIL_APPEND_FIELDS(out, epoch, counted, down, responding);
         swim.append_to(out);
     }
 

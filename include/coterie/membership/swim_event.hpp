@@ -95,22 +95,9 @@ struct swim_status {
 
     /// Appends a line of name=value pairs.
     void append_to(std::string& out) const {
-        append_field(out, "alive", alive);
-        append_field(out, "suspect", suspect);
-        append_field(out, "dead", dead);
-        append_field(out, "left", left);
-        append_field(out, "incarnation", incarnation);
-        append_field(out, "health", health);
-        append_field(out, "news", news);
-        append_field(out, "broadcasts", broadcasts);
-        append_field(out, "probes", probes);
-        append_field(out, "unanswered", unanswered);
-        append_field(out, "refuted", refuted);
-        append_field(out, "late_answers", late_answers);
-        append_field(out, "pauses", pauses);
-        append_field(out, "refused_unknown_member", refused_unknown_member);
-        append_field(out, "refused_busy", refused_busy);
-        append_field(out, "refused_members", refused_members);
+        COTERIE_DETAIL_APPEND_FIELDS(out, alive, suspect, dead, left, incarnation, health, news,
+                                     broadcasts, probes, unanswered, refuted, late_answers, pauses,
+                                     refused_unknown_member, refused_busy, refused_members);
     }
 
     friend bool operator==(const swim_status&, const swim_status&) = default;

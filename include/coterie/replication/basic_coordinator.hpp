@@ -195,17 +195,8 @@ struct coordinator_status {
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
-        append_field(out, "ring", ring);
-        append_field(out, "under_way", under_way);
-        append_field(out, "reads", reads);
-        append_field(out, "writes", writes);
-        append_field(out, "unavailable", unavailable);
-        append_field(out, "timeouts", timeouts);
-        append_field(out, "partial", partial);
-        append_field(out, "speculative", speculative);
-        append_field(out, "repairs", repairs);
-        append_field(out, "hints", hints);
-        append_field(out, "late", late);
+        COTERIE_DETAIL_APPEND_FIELDS(out, ring, under_way, reads, writes, unavailable, timeouts,
+                                     partial, speculative, repairs, hints, late);
     }
 };
 

@@ -175,36 +175,11 @@ struct replica_status {
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
-        append_field(out, "ring", ring);
-        append_field(out, "waiting", waiting);
-        append_field(out, "unsynced", unsynced);
-        append_field(out, "reads", reads);
-        append_field(out, "writes", writes);
-        append_field(out, "refused", refused);
-        append_field(out, "hint_bytes", hint_bytes);
-        append_field(out, "hint_nodes", hint_nodes);
-        append_field(out, "handed_over", handed_over);
-        append_field(out, "expired", expired);
-        append_field(out, "forgotten", forgotten);
-        append_field(out, "passes", passes);
-        append_field(out, "ranges", ranges);
-        append_field(out, "complete", complete);
-        append_field(out, "compared", compared);
-        append_field(out, "copied", copied);
-        append_field(out, "keys", keys);
-        append_field(out, "to_compare", to_compare);
-        append_field(out, "no_space", no_space);
-        append_field(out, "too_large", too_large);
-        append_field(out, "store_failures", store_failures);
-        append_field(out, "other_cluster", other_cluster);
-        append_field(out, "damaged", damaged);
-        append_field(out, "blocked", blocked);
-        append_field(out, "to_verify", to_verify);
-        append_field(out, "needs_ring", needs_ring);
-        append_field(out, "ready_for", ready_for);
-        append_field(out, "clock_error", clock_error);
-        append_field(out, "store_refused", store_refused);
-        append_field(out, "store_unchecked", store_unchecked);
+        COTERIE_DETAIL_APPEND_FIELDS(
+            out, ring, waiting, unsynced, reads, writes, refused, hint_bytes, hint_nodes,
+            handed_over, expired, forgotten, passes, ranges, complete, compared, copied, keys,
+            to_compare, no_space, too_large, store_failures, other_cluster, damaged, blocked,
+            to_verify, needs_ring, ready_for, clock_error, store_refused, store_unchecked);
     }
 };
 

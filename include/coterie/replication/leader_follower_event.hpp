@@ -139,11 +139,7 @@ struct leader_follower_status {
     /// Appends name=value for each; of followers their lag. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(is_leader ? "leader" : "follower"));
-        append_field(out, "epoch", epoch);
-        append_field(out, "leader", leader);
-        append_field(out, "committed", committed);
-        append_field(out, "applied", applied);
-        append_field(out, "first", first);
+        COTERIE_DETAIL_APPEND_FIELDS(out, epoch, leader, committed, applied, first);
         append_field(out, "last", last.index);
         append_field(out, "last_epoch", last.epoch);
         append_field(out, "log_bytes", log_bytes);
@@ -162,12 +158,8 @@ struct leader_follower_status {
                             std::to_string(f.snapshot_received);
             if (!sent.empty()) append_field(out, "snapshot_sent", sent);
         }
-        append_field(out, "refused_messages", refused_messages);
-        append_field(out, "refused_appends", refused_appends);
-        append_field(out, "discarded", discarded);
-        append_field(out, "snapshots_installed", snapshots_installed);
-        append_field(out, "unreadable_snapshots", unreadable_snapshots);
-        append_field(out, "needs_state", needs_state);
+        COTERIE_DETAIL_APPEND_FIELDS(out, refused_messages, refused_appends, discarded,
+                                     snapshots_installed, unreadable_snapshots, needs_state);
         if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     }
 };

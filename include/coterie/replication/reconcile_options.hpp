@@ -102,16 +102,8 @@ enum class reconcile_news : std::uint8_t {
 // --- details ---------------------------------------------------------------------------------------
 
 inline void reconcile_status::append_to(std::string& out) const {
-    append_field(out, "items", items);
-    append_field(out, "running", running);
-    append_field(out, "finished", finished);
-    append_field(out, "failed", failed);
-    append_field(out, "asked", asked);
-    append_field(out, "repeated", repeated);
-    append_field(out, "answered", answered);
-    append_field(out, "late", late);
-    append_field(out, "refused_malformed", refused_malformed);
-    append_field(out, "refused_other_cluster", refused_other_cluster);
+    COTERIE_DETAIL_APPEND_FIELDS(out, items, running, finished, failed, asked, repeated, answered,
+                                 late, refused_malformed, refused_other_cluster);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication

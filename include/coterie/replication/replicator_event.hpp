@@ -46,12 +46,8 @@ struct replicator_status {
 
     /// Appends a line of name=value pairs.
     void append_to(std::string& out) const {
-        append_field(out, "is_durable", is_durable);
-        append_field(out, "is_caught_up", is_caught_up);
-        append_field(out, "updates", updates);
-        append_field(out, "waiting", waiting);
-        append_field(out, "relayed", relayed);
-        append_field(out, "snapshots", snapshots);
+        COTERIE_DETAIL_APPEND_FIELDS(out, is_durable, is_caught_up, updates, waiting, relayed,
+                                     snapshots);
         exchange.append_to(out);
         if (claims != 0) append_field(out, "claims", claims);
     }

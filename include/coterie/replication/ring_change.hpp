@@ -96,13 +96,8 @@ struct ring_status {
 
     /// Appends them as name=value.
     void append_to(std::string& out) const {
-        append_field(out, "ring", ring);
-        append_field(out, "nodes", nodes);
-        append_field(out, "is_changing", is_changing);
-        append_field(out, "not_ready", not_ready);
-        append_field(out, "is_recovering", is_recovering);
-        append_field(out, "rounds", rounds);
-        append_field(out, "other_cluster", other_cluster);
+        COTERIE_DETAIL_APPEND_FIELDS(out, ring, nodes, is_changing, not_ready, is_recovering,
+                                     rounds, other_cluster);
     }
 };
 
