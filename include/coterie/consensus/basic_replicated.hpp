@@ -190,11 +190,8 @@ struct replicated_status {
     /// Appends name=value for each.
     void append_to(std::string& out) const {
         raft.append_to(out);
-        append_field(out, "under_way", under_way);
-        append_field(out, "sessions", sessions);
-        append_field(out, "unreadable_snapshots", unreadable_snapshots);
-        append_field(out, "state_bytes", state_bytes);
-        append_field(out, "is_storage_stalled", is_storage_stalled);
+        COTERIE_DETAIL_APPEND_FIELDS(out, under_way, sessions, unreadable_snapshots, state_bytes,
+                                     is_storage_stalled);
     }
 };
 

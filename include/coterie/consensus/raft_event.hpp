@@ -223,18 +223,10 @@ struct raft_status {
 
 COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
     append_field(out, "role", std::string_view(describe(role)));
-    append_field(out, "term", term);
-    append_field(out, "leader", leader);
-    append_field(out, "committed", committed);
-    append_field(out, "applied", applied);
-    append_field(out, "first", first);
-    append_field(out, "last", last);
-    append_field(out, "durable", durable);
-    append_field(out, "members", members);
+    COTERIE_DETAIL_APPEND_FIELDS(out, term, leader, committed, applied, first, last, durable,
+                                 members);
     if (role == raft_role::leader) {
-        append_field(out, "has_quorum", has_quorum);
-        append_field(out, "has_lease", has_lease);
-        append_field(out, "uncommitted_bytes", uncommitted_bytes);
+        COTERIE_DETAIL_APPEND_FIELDS(out, has_quorum, has_lease, uncommitted_bytes);
         std::string lags;
         for (const follower_status& f : followers)
             lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
@@ -246,21 +238,16 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
                     (sent.empty() ? "" : " ") + f.node + ':' + std::to_string(f.snapshot_received);
         if (!sent.empty()) append_field(out, "snapshot_sent", sent);
     }
-    append_field(out, "elections", elections);
-    append_field(out, "refused_messages", refused_messages);
-    append_field(out, "refused_proposals", refused_proposals);
-    append_field(out, "too_large_snapshots", too_large_snapshots);
-    append_field(out, "snapshots_installed", snapshots_installed);
-    append_field(out, "cluster_id", cluster_id);
-    append_field(out, "is_hibernating", is_hibernating);
+    COTERIE_DETAIL_APPEND_FIELDS(out, elections, refused_messages, refused_proposals,
+                                 too_large_snapshots, snapshots_installed, cluster_id,
+                                 is_hibernating);
     if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     std::string names;
     for (const std::string& name : awaited) names += (names.empty() ? "" : " ") + name;
     if (!names.empty()) append_field(out, "awaited", names);
     if (is_removed) append_field(out, "is_removed", is_removed);
     if (machine_version == 0) return;
-    append_field(out, "machine_version", machine_version);
-    append_field(out, "cluster_version", cluster_version);
+    COTERIE_DETAIL_APPEND_FIELDS(out, machine_version, cluster_version);
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS

@@ -96,15 +96,8 @@ COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why) {
 }
 
 COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
-    append_field(out, "sent", sent);
-    append_field(out, "received", received);
-    append_field(out, "unknown_protocol", unknown_protocol);
-    append_field(out, "undecodable", undecodable);
-    append_field(out, "refused", refused);
-    append_field(out, "overloaded", overloaded);
-    append_field(out, "groups", groups);
-    append_field(out, "is_disk_full", is_disk_full);
-    append_field(out, "exceptions", exceptions);
+    COTERIE_DETAIL_APPEND_FIELDS(out, sent, received, unknown_protocol, undecodable, refused,
+                                 overloaded, groups, is_disk_full, exceptions);
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS
