@@ -179,6 +179,20 @@ TEST_CASE("a step of the own clock shows at once, and who was wrong stays so unt
     CHECK(c.state() == clock_state::right);
 }
 
+TEST_CASE("a step of the own clock during a comparison does not move the cluster time") {
+    wall_time wall = noon;
+    nanoseconds step = 0s;  // after each reading
+    clock_watch watch([&] { return std::exchange(wall, wall + step); }, {"b", "c"});
+    clock_watch::output out;
+    watch.start(begin, out);
+    const kv::clock_message response{.asked = begin.time_since_epoch().count(),
+                                     .time = noon.time_since_epoch().count()};
+    CHECK(watch.receive("b", response, begin, out).has_value());
+    CHECK(watch.receive("c", response, begin, out).has_value());
+    step = 1h;
+    CHECK(watch.cluster_time(begin, false) == noon);
+}
+
 TEST_CASE("answers to no question are refused") {
     clocks c({"b"});
     constexpr auto most = std::numeric_limits<std::int64_t>::max();

@@ -30,13 +30,16 @@ constexpr auto longest_use = 10s;       // of a reading, while later ones are le
 // Of the wall time: the year 2116. Two of these can be subtracted.
 constexpr std::int64_t latest = std::numeric_limits<std::int64_t>::max() / 2;
 
-/// Returns how far a clock is ahead of the median of all clocks, its own included, given how far it is ahead of each
-/// other one.
-nanoseconds offset_from_median(std::vector<nanoseconds> all) {
-    if (all.empty()) return {};
-    std::ranges::sort(all);
-    // Of an even number two are in the middle. Between them this clock is right.
-    return std::clamp(nanoseconds(), all[(all.size() - 1) / 2], all[all.size() / 2]);
+// A measured offset may be wrong by `unsure`. These are the ways to allow for that.
+
+nanoseconds as_measured(nanoseconds offset, nanoseconds /*unsure*/) { return offset; }
+
+nanoseconds least_possible(nanoseconds offset, nanoseconds unsure) {
+    return std::clamp(nanoseconds(), offset - unsure, offset + unsure);
+}
+
+nanoseconds zero_if_possible(nanoseconds offset, nanoseconds unsure) {
+    return std::chrono::abs(offset) <= unsure ? nanoseconds() : offset;
 }
 
 }  // namespace
@@ -97,56 +100,49 @@ std::expected<void, clock_watch::error> clock_watch::receive(const address& from
     return {};
 }
 
-/// Calls f(how far this clock is ahead, how unsure that is) for each other clock that counts. Returns: how many do.
-template <class F>
-std::size_t clock_watch::for_each_heard(steady_time now, F f) const {
+clock_watch::median clock_watch::find_median(steady_time now, offset_estimate estimate) const {
     const nanoseconds own = clock_().time_since_epoch() - now.time_since_epoch();
-    std::size_t count = 0;
-    for (const auto& [name, known] : others_) {
-        if (!known.has_value() || now - known->heard > longest_silence) continue;
-        f(own - known->lead, known->unsure);
-        ++count;
-    }
-    return count;
+    std::vector<nanoseconds> offsets;
+    offsets.reserve(others_.size() + 1);
+    offsets.emplace_back(0);  // This node's clock has a vote too.
+    for (const auto& [name, known] : others_)
+        if (known.has_value() && now - known->heard <= longest_silence)
+            offsets.push_back(estimate(own - known->lead, known->unsure));
+    std::ranges::sort(offsets);
+    const std::size_t others = offsets.size() - 1;
+    nanoseconds nearer = offsets[others / 2];
+    nanoseconds farther = offsets[offsets.size() / 2];
+    if (nearer.count() < 0) std::swap(nearer, farther);
+    return {.others = others, .nearer = nearer, .farther = farther, .own_lead = own};
 }
 
 clock_state clock_watch::judge(steady_time now) const {
     const bool was_wrong = state_ == clock_state::wrong;
-    // It becomes right well below the limit, so that it does not change all the time.
+    // A wrong clock becomes right only well below the limit, so that its state does not flap.
     const nanoseconds most = was_wrong ? limit / 2 : limit;
-    std::size_t ahead = 0, behind = 0;
-    const std::size_t others = for_each_heard(now, [&](nanoseconds by, nanoseconds unsure) {
-        if (by - unsure > most) ++ahead;
-        if (by + unsure < -most) ++behind;
-    });
-    const std::size_t clocks = others + 1, differ = std::max(ahead, behind);
-    if (2 * differ > clocks) return clock_state::wrong;
-    // Who was wrong stays so until others agree with it.
-    if (was_wrong && (others == 0 || 2 * differ == clocks)) return clock_state::wrong;
-    if (state_ == clock_state::starting && others < others_.size() &&
+    const median found = find_median(now, least_possible);
+    if (std::chrono::abs(found.nearer) > most) return clock_state::wrong;
+    const bool is_tie = std::chrono::abs(found.farther) > most;
+    // A wrong clock stays wrong until other clocks confirm it.
+    if (was_wrong && (found.others == 0 || is_tie)) return clock_state::wrong;
+    if (state_ == clock_state::starting && found.others < others_.size() &&
         (!started_.has_value() || now - *started_ < interval))
         return clock_state::starting;
-    return 2 * differ == clocks ? clock_state::doubtful : clock_state::right;
+    return is_tie ? clock_state::doubtful : clock_state::right;
 }
 
 nanoseconds clock_watch::offset(steady_time now) const {
-    std::vector<nanoseconds> all;
-    for_each_heard(now, [&](nanoseconds by, nanoseconds) { all.push_back(by); });
-    return offset_from_median(std::move(all));
+    return find_median(now, as_measured).farther;
 }
 
 /// Returns the lead of the cluster time over the steady time here, if the clocks that are heard decide it.
 std::optional<nanoseconds> clock_watch::find_agreed_lead(steady_time now) const {
-    std::vector<nanoseconds> all;
     // A difference that the round trip explains is none, so a slow network does not disturb a right clock.
-    for_each_heard(now, [&](nanoseconds by, nanoseconds unsure) {
-        all.push_back(std::chrono::abs(by) <= unsure ? nanoseconds() : by);
-    });
-    const nanoseconds own = clock_().time_since_epoch() - now.time_since_epoch();
-    if (all.size() > 1) return own - offset_from_median(std::move(all));
+    const median found = find_median(now, zero_if_possible);
+    if (found.others > 1) return found.own_lead - found.farther;
     // Of two clocks that differ, either may be the wrong one.
-    if (all.empty() || std::chrono::abs(all.front()) > tolerance) return std::nullopt;
-    return own;
+    if (found.others == 0 || std::chrono::abs(found.farther) > tolerance) return std::nullopt;
+    return found.own_lead;
 }
 
 std::optional<coterie::wall_time> clock_watch::cluster_time(steady_time now,
@@ -154,8 +150,8 @@ std::optional<coterie::wall_time> clock_watch::cluster_time(steady_time now,
     std::optional<nanoseconds> lead = find_agreed_lead(now);
     if (!lead.has_value()) lead = agreed_lead_;
     if (lead.has_value()) return coterie::wall_time(now.time_since_epoch() + *lead);
-    const bool hears_nobody = state_ != clock_state::starting &&
-                              for_each_heard(now, [](nanoseconds, nanoseconds) {}) == 0;
+    const bool hears_nobody =
+        state_ != clock_state::starting && find_median(now, as_measured).others == 0;
     if (others_.empty() || (works_alone && hears_nobody)) return clock_();
     return std::nullopt;
 }
@@ -168,7 +164,7 @@ void clock_watch::look(steady_time now, output& out) {
 
 clock_watch::status_type clock_watch::status() const {
     return {
-        .others = for_each_heard(last_, [](nanoseconds, nanoseconds) {}),
+        .others = find_median(last_, as_measured).others,
         .offset_ms = std::chrono::duration_cast<std::chrono::milliseconds>(offset(last_)).count()};
 }
 

@@ -4,8 +4,11 @@
 // Nodes compare their wall clocks. Once a second each asks the others what time it is. The answer was right at some moment of the
 // round trip, so half of that is what it may be wrong by (Cristian's algorithm).
 //
-// The comparison also yields the cluster time, by which keys expire: the median of the clocks, which one wrong clock
-// cannot move.
+// The median of the clocks decides, because one wrong clock cannot move it. The median is the cluster time, by which keys
+// expire, and a clock is wrong if it is too far from the median.
+//
+// The clock probes of a replicated map cannot replace these. The engine raft has no map, and a node must refuse writes
+// before its clock reaches the map's limit.
 
 #include <chrono>
 #include <cstddef>
@@ -99,13 +102,22 @@ private:
         coterie::steady_time taken;
         coterie::steady_time heard;  // the last answer
     };
+    /// How far this node's clock is ahead of the median of all clocks that it hears, including its own. An even number
+    /// of clocks has two medians. Most clocks are at least as far away as the nearer one, and half as the farther one.
+    struct median {
+        std::size_t others;
+        std::chrono::nanoseconds nearer;
+        std::chrono::nanoseconds farther;
+        std::chrono::nanoseconds own_lead;  // of this node's wall time over its steady time
+    };
+    using offset_estimate = std::chrono::nanoseconds (*)(std::chrono::nanoseconds offset,
+                                                         std::chrono::nanoseconds unsure);
 
     void ask(const address& peer, coterie::steady_time now, output& out) const;
     void look(coterie::steady_time now, output& out);
     [[nodiscard]] std::optional<std::chrono::nanoseconds> find_agreed_lead(
         coterie::steady_time now) const;
-    template <class F>
-    std::size_t for_each_heard(coterie::steady_time now, F f) const;
+    [[nodiscard]] median find_median(coterie::steady_time now, offset_estimate estimate) const;
 
     std::function<coterie::wall_time()> clock_;
     std::string own_name_;
