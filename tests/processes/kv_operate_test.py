@@ -191,6 +191,16 @@ class Operators(OperatorTest):
         await self.until(lambda: self.ask(again[0], "EXISTS", "colour"), ["^:1"])
         await self.shows(["--at", again[0].clients], "^coordination: [bc] leads")
 
+    async def test_a_founder_on_a_free_port_finds_its_members_again(self) -> None:
+        """Its command line names no other node, and its members call the port that it had before."""
+        first = await self.run_node("a", "--engine", "raft")
+        await self.run_node("b", "--join", f"127.0.0.1:{first.port}")
+        await self.shows(["--at", first.clients], r"\bb +alive .* no member")
+        self.assertEqual((await run("members", "add", "b", "--at", first.clients))[0], 0)
+        self.assertEqual((await first.stop())[0], 0)
+        again = await self.run_node("a", "--engine", "raft")
+        await self.until(lambda: self.ask(again, "SET", "colour", "red"), ["OK"])
+
     async def test_members_add_shows_the_bytes_of_a_snapshot_and_outlasts_a_pause(self) -> None:
         network = PublicNetwork("ab", seed=1)
         await network.open()

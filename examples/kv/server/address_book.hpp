@@ -6,6 +6,8 @@
 //
 // The command line wins. A folder that starts with other addresses may be a backup, and its book then leads to the live
 // cluster. So a book counts only for the addresses with which it was written.
+//
+// The host saves addresses too, but it discards those of a founder on a free port, and folders before 0.3.0 lack them.
 
 #include <map>
 #include <string>
