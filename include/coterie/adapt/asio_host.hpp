@@ -359,10 +359,7 @@ asio_handle<P> basic_asio_host<Seal>::handle(hosted<P>& target) {
     COTERIE_ASSERT(find<P>(target.name()) == &target);
     std::shared_ptr<detail::call_mailbox>& mailbox = mailboxes_[target.name()];
     if (mailbox == nullptr) {
-        const auto in_one_call = [&target](callback<void()> work) {
-            target.call([&](P&, steady_time, typename P::output&) { work(); });
-        };
-        mailbox = std::make_shared<detail::call_mailbox>(network_.on(), target, in_one_call,
+        mailbox = std::make_shared<detail::call_mailbox>(network_.on(), target,
                                                          network_.options().max_calls);
         if (is_stopped()) mailbox->close(failure().empty() ? stopped_text : failure());
     }

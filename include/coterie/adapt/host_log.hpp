@@ -10,6 +10,7 @@
 //
 // The log sets no timer and draws no random number, so a simulation runs the same with it and without it.
 
+#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -29,9 +30,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// Thread safety: this call and the handler belong to the host's thread, or strand.
 inline void on_log(host& node, callback<void(log_level, std::string_view)> handler,
                    log_level least = log_level::info) {
-    auto*& observer = coterie::detail::host_access::observer(node);
-    if (observer == nullptr) observer = new coterie::detail::host_logger(node);
-    static_cast<coterie::detail::host_logger*>(observer)->set(std::move(handler), least);
+    auto& observer = coterie::detail::host_access::observer(node);
+    if (observer == nullptr) observer = std::make_unique<coterie::detail::host_logger>(node);
+    static_cast<coterie::detail::host_logger&>(*observer).set(std::move(handler), least);
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt

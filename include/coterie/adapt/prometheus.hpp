@@ -91,7 +91,7 @@ inline void add_metrics(metric_families& all, const host& node, steady_time /*no
     using coterie::detail::host_access;
     const std::string node_labels = all.distinct_labels("host", metric_label("node", node.name()));
     add_status(all, "host", host_metrics, host_access::status(node), node_labels);
-    for (const auto* p : host_access::protocols(node)) {
+    for (const auto& p : host_access::protocols(node)) {
         const std::string labels = node_labels + ',' + metric_label("protocol", p->name());
         const auto status = host_access::status(*p);
         if (status.is_raft())

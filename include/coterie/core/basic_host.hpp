@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -187,7 +188,7 @@ protected:
     /// Calls `use(name, replica_state_hash)` for each protocol that has a `hash_replica()`.
     template <class Use>
     void hash_replicas(Use use) {
-        for (detail::any_hosted* p : protocols_)
+        for (const auto& p : protocols_)
             if (const auto hash = p->hash_replica()) use(p->name(), *hash);
     }
     /// Refuses all calls from now on. Those in flight may still get their results.
@@ -304,7 +305,7 @@ private:
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
     [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
-    void adopt(detail::any_hosted* p);
+    void adopt(std::unique_ptr<detail::any_hosted> owned);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
                                          const detail::type_tag& type) const;
     void store(detail::any_hosted& p);
@@ -320,7 +321,7 @@ private:
     std::uint64_t boot_;
     rng random_;
     host_status status_;
-    std::vector<detail::any_hosted*> protocols_;
+    std::vector<std::unique_ptr<detail::any_hosted>> protocols_;
     // With these two, a message or an alarm costs nearly the same however many protocols there are.
     std::map<std::string, std::size_t, std::less<>> places_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
@@ -332,7 +333,7 @@ private:
     std::uint64_t last_call_ = 0;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
-    detail::host_observer* observer_ = nullptr;  // set by adapt::on_log
+    std::unique_ptr<detail::host_observer> observer_;  // set by adapt::on_log
 
     // Callbacks that could not run at once. They need no timer, because they also run after `halt`.
     std::vector<detail::any_hosted*> deferring_;

@@ -91,6 +91,7 @@ private:
     /// Makes the protocol and its output ready for one more call.
     virtual void prepare_call() = 0;
     virtual void tear_unless_intact() = 0;
+    virtual void carry_out() = 0;
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
     virtual void persisted(persist_token token) = 0;
@@ -246,7 +247,7 @@ private:
     template <class Call, class Done>
     call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
 
-    void carry_out();
+    void carry_out() override;
     void send_and_tell();
     void persist();
     void send(const outgoing<std::string, message>& m);

@@ -70,8 +70,9 @@ public:
     /// Requires: it is called within `hosted::call`.
     call_id begin(owned_call& call);
     /// Begins a call from another thread. Its caller is not on the stack, so an exception becomes the error of the call.
-    /// Requires: it is called within `hosted::call`.
     call_id begin_detached(owned_call call);
+    /// Carries out the output that such calls share. It must follow them before the host does anything else.
+    void carry_out();
     /// Passes an event to the calls that wait for it. Returns: true if nobody else is to get it.
     bool respond(const responses& to, const void* event);
     bool cancel(call_id id);

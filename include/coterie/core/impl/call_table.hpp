@@ -140,6 +140,7 @@ COTERIE_DETAIL_DECL call_id call_table::begin(owned_call& call) {
 }
 
 COTERIE_DETAIL_DECL call_id call_table::begin_detached(owned_call call) {
+    const counted_scope inside(host_->protocols_on_stack_);
     const auto fail = [&] {
         const std::string what = current_exception_text();
         host_->keep_exception();
@@ -153,6 +154,8 @@ COTERIE_DETAIL_DECL call_id call_table::begin_detached(owned_call call) {
     try_catch([&] { id = begin(call); }, fail);
     return id;
 }
+
+COTERIE_DETAIL_DECL void call_table::carry_out() { owner_->carry_out(); }
 
 COTERIE_DETAIL_DECL void call_table::wait(owned_call&& call, call_id awaited) {
     const call_id id{awaited.series, awaited.number, call->id_.serial};

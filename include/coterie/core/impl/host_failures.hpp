@@ -60,7 +60,7 @@ COTERIE_DETAIL_DECL void host::report_failure() {
 }
 
 COTERIE_DETAIL_DECL void host::halt_in_destructor() {
-    for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
+    for (const auto& p : protocols_) p->calls_.drop_released_forms();
     if (is_halted_)
         complete_deferred_calls();
     else

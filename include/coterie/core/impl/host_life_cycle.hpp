@@ -161,7 +161,7 @@ COTERIE_DETAIL_DECL steady_time host::end_of_stage() const {
 }
 
 COTERIE_DETAIL_DECL std::string host::find_calls_in_flight() const {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (p->calls_.has_callers()) return p->name() + ": calls are in flight";
     return {};
 }

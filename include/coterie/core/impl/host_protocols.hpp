@@ -54,7 +54,7 @@ expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) 
         if (auto bad = added->recover()) return unexpected(*std::move(bad));
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
-    adopt(owned.release());
+    adopt(std::move(owned));
     return added;
 }
 
@@ -77,10 +77,7 @@ bool host::runs(std::string_view protocol_name) const {
 COTERIE_DETAIL_DECL host::host(std::string name, std::uint64_t boot, rng random)
     : name_(std::move(name)), boot_(boot), random_(random) {}
 
-COTERIE_DETAIL_DECL host::~host() {
-    end_protocols();
-    delete observer_;
-}
+COTERIE_DETAIL_DECL host::~host() { end_protocols(); }
 
 COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
     std::string_view protocol_name) const {
@@ -91,9 +88,10 @@ COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
     return std::nullopt;
 }
 
-COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
+COTERIE_DETAIL_DECL void host::adopt(std::unique_ptr<detail::any_hosted> owned) {
+    detail::any_hosted* const p = owned.get();
     p->turn_ = {steady_time::min(), protocols_.size()};
-    protocols_.push_back(p);
+    protocols_.push_back(std::move(owned));
     places_[p->name_] = p->turn_.second;
     deadlines_.emplace(p->turn_, p);
     arm();
@@ -101,7 +99,7 @@ COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
 
 COTERIE_DETAIL_DECL host_status host::status() const noexcept {
     host_status all = status_;
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (const auto& why = p->problem_;
             why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
             all.is_disk_full = true;
@@ -109,7 +107,7 @@ COTERIE_DETAIL_DECL host_status host::status() const noexcept {
 }
 
 COTERIE_DETAIL_DECL std::string host::storage_problem() const {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
     return {};
 }
@@ -118,7 +116,7 @@ COTERIE_DETAIL_DECL std::string host::status_text() const {
     std::string text = "host ";
     status().append_to(text);
     append_status(text);
-    for (const detail::any_hosted* p : protocols_) {
+    for (const auto& p : protocols_) {
         ((text += '\n') += p->name_) += ' ';
         p->append_status(text);
     }
@@ -137,34 +135,33 @@ COTERIE_DETAIL_DECL host_traits host::traits_for(std::string_view protocol_name,
     if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
     told.node = name_;
     told.has_storage = log != nullptr;
-    for (const detail::any_hosted* other : protocols_)
-        told.instance += detail::is_same_type(type, *other->type_);
+    for (const auto& other : protocols_) told.instance += detail::is_same_type(type, *other->type_);
     return told;
 }
 
 COTERIE_DETAIL_DECL detail::any_hosted* host::find_any(
     std::string_view protocol_name) const noexcept {
     const auto found = places_.find(protocol_name);
-    return found == places_.end() ? nullptr : protocols_[found->second];
+    return found == places_.end() ? nullptr : protocols_[found->second].get();
 }
 
 COTERIE_DETAIL_DECL void host::end_protocols() noexcept {
     places_.clear();
     deadlines_.clear();
     deferring_.clear();
-    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
+    for (auto& p : std::exchange(protocols_, {})) p.reset();
     // What dies with a timer may cancel another one.
     std::exchange(timers_, {});
 }
 
 COTERIE_DETAIL_DECL bool host::is_durable() const noexcept {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (p->log_ != nullptr && !p->log_->is_idle()) return false;
     return true;
 }
 
 COTERIE_DETAIL_DECL bool host::is_flushed() const {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (!p->is_flushed()) return false;
     return true;
 }

@@ -105,6 +105,7 @@ void hosted<P>::met(const std::string& peer) {
 
 template <hostable_protocol P>
 void hosted<P>::prepare_call() {
+    start();
     // The output has one place for a snapshot, and an earlier call on this output may have taken it.
     if constexpr (is_persistent) {
         if (out_.snapshot.has_value()) guard([this] { persist(); });

@@ -29,7 +29,6 @@
 #include <coterie/adapt/detail/asio/library.hpp>  // IWYU pragma: keep
 #include <coterie/adapt/detail/asio/sockets.hpp>
 #include <coterie/core/call_error.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/call_table.hpp>
@@ -68,15 +67,9 @@ public:
 class call_mailbox : public std::enable_shared_from_this<call_mailbox> {
 public:
     using call = std::shared_ptr<mailed_call>;
-    /// Runs a function within one `hosted::call`.
-    using batch_runner = callback<void(callback<void()>)>;
 
-    call_mailbox(strand on, coterie::detail::any_hosted& target, batch_runner in_one_call,
-                 std::size_t max_calls)
-        : max_calls_(max_calls),
-          on_(std::move(on)),
-          target_(&target),
-          in_one_call_(std::move(in_one_call)) {}
+    call_mailbox(strand on, coterie::detail::any_hosted& target, std::size_t max_calls)
+        : max_calls_(max_calls), on_(std::move(on)), target_(&target) {}
 
     // Any thread may call these two.
 
@@ -132,7 +125,6 @@ private:
 
     // These belong to the strand.
     coterie::detail::any_hosted* target_;
-    batch_runner in_one_call_;
     std::deque<call> finished_;
     std::size_t newly_finished_ = 0;  // They still count as in flight.
     std::size_t woken_ = 0;           // futures that the last delivery has set
@@ -196,11 +188,8 @@ inline void call_mailbox::drain() {
     const std::vector<call> cancelled = std::exchange(cancelled_, {});
     take_refused();
     lock.unlock();
-    if (!submitted.empty()) {
-        in_one_call_([&] {
-            for (call& c : submitted) begin(std::move(c));
-        });
-    }
+    for (call& c : submitted) begin(std::move(c));
+    if (!submitted.empty()) table().carry_out();
     for (const call& c : cancelled) table().cancel(c->id);
     // A caller who has its result must find room for its next call.
     lock.lock();

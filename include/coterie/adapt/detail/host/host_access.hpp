@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -56,8 +57,8 @@ private:
 };
 
 struct host_access {
-    static host_observer*& observer(host& h) noexcept { return h.observer_; }
-    static const std::vector<any_hosted*>& protocols(const host& h) noexcept {
+    static std::unique_ptr<host_observer>& observer(host& h) noexcept { return h.observer_; }
+    static const std::vector<std::unique_ptr<any_hosted>>& protocols(const host& h) noexcept {
         return h.protocols_;
     }
     template <class UserCode>

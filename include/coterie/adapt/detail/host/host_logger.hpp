@@ -127,7 +127,7 @@ public:
         const steady_time now = node_->now();
         if (now < next_poll_) return;
         next_poll_ = saturating_add(now, poll_interval);
-        for (const any_hosted* p : host_access::protocols(*node_)) log_raft_changes(*p);
+        for (const auto& p : host_access::protocols(*node_)) log_raft_changes(*p);
     }
 
 private:
