@@ -35,7 +35,7 @@ public:
     datagram_tunnel(const strand& on, const asio_host_options& options, const std::string& address,
                     const udp::endpoint& at, frame_socket::handlers tell)
         : socket_(std::make_shared<frame_socket>(
-              tcp_socket(on), begin_tls(options.tls, tls_role::node_client, address), max_packet,
+              on, begin_tls(options.tls, tls_role::node_client, address), max_packet,
               std::move(tell))) {
         socket_->add_bytes(opening);
         socket_->connect(at);

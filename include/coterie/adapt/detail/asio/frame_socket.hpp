@@ -53,6 +53,10 @@ public:
           tls_(std::move(tls)),
           max_frame_(max_frame),
           on_(std::move(on)) {}
+    /// Makes a socket for `connect` in place. Asio 1.22 copies an uninitialised pointer when it moves an unopened socket.
+    frame_socket(const strand& executor, std::unique_ptr<tls_stream> tls, std::size_t max_frame,
+                 handlers on)
+        : socket_(executor), tls_(std::move(tls)), max_frame_(max_frame), on_(std::move(on)) {}
 
     /// Connects, sends the frames that were added meanwhile, calls `connected`, and receives.
     void connect(const udp::endpoint& at, callback<void()> connected = {}) {
