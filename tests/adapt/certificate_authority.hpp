@@ -34,8 +34,7 @@ struct certificate_request {
 
 struct authority_request {
     std::string name;
-    std::string
-        constraints{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+    std::string constraints{};
     long first_day = -2;
     long last_day = 2;
 };

@@ -72,7 +72,7 @@ private:
         call what = call::read;
         std::uint64_t key = 0;
         // Without the braces, g++ warns about each designated initializer that omits these two.
-        std::string value{}, expected{};  // NOLINT(readability-redundant-member-init)
+        std::string value{}, expected{};
         bool times_out = false, is_stale = false, is_applied = false, is_refused = false;
     };
 

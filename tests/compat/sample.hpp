@@ -29,7 +29,7 @@ struct sample {
     /// Returns whether this build reads some bytes as the value.
     std::function<bool(std::span<const std::byte>)> is_read_from;
     /// For an envelope that has a newer version by now: what this build writes in the place of `begins_with`.
-    std::string now_begins_with{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::string now_begins_with{};
 };
 
 /// A value by its `codec`.

@@ -38,7 +38,6 @@ namespace {
 struct reopened {
     std::string text;
     std::vector<std::byte> bytes;  ///< what today's build writes for the value
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::byte> without_signature{};
 };
 

@@ -26,7 +26,6 @@ class client_connection;
 
 /// What all connections share. It may outlive the server, because the engine may still hold a connection.
 struct connected_service : service {
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::set<client_connection*> connections{};
     std::array<char, std::size_t{64} << 10> buffer{};  ///< One connection at a time reads into it.
     std::size_t unsent = 0;   ///< Bytes of replies that wait for their clients.

@@ -35,7 +35,6 @@ using log_opener = std::function<expected<any_record_log*, host_error>(const std
 ///
 /// Examples: "10.0.0.7:7101", "[::1]:7101", "db-3.example.com:7101".
 struct asio_host_options {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where an option is left out
     std::string name;  ///< the name of this node for its peers: 1 to 127 bytes
     /// The name of the cluster; nodes of other clusters are ignored. Give each cluster its own: with the default,
     /// the host warns at its start, in its log or else on stderr.
@@ -53,7 +52,6 @@ struct asio_host_options {
     std::string directory = {};
     record_log_options log = {};  ///< options of these logs
     log_opener open_log = {};     ///< a function that opens logs elsewhere instead
-    // NOLINTEND(readability-redundant-member-init)
     /// Allows other addresses than loopback without a key. Everybody on the network can then read and forge packets.
     bool allow_open_network = false;
 
@@ -172,7 +170,7 @@ namespace detail {
 /// The text of find_bad(), and what the error of a host adds to it.
 struct bad_host_option {
     const char* text = nullptr;
-    std::string value{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+    std::string value{};
     const char* within = "";
 };
 

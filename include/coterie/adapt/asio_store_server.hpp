@@ -65,7 +65,6 @@ struct store_server_options {
     std::size_t max_request_bytes = std::size_t{64} << 20;
     /// Bytes of answers that clients have not read, of all clients together.
     std::size_t max_unsent = std::size_t{256} << 20;
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     store_stream_times times{};
     /// Allows other addresses than loopback without a key. Everybody on the network can then read and change all keys.
     bool allow_open_network = false;

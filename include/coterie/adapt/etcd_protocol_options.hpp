@@ -14,11 +14,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 
 /// Options of the etcd client.
 struct etcd_protocol_options {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string user{};  ///< the name of the user; empty if etcd asks for none
     /// The password of the user.
     std::string password{};
-    // NOLINTEND(readability-redundant-member-init)
     std::size_t max_requests = 16;  ///< requests under way at the same time; others wait
     /// Connections for watches; each carries any number of ranges. With 0, ranges are read once in `look_time`.
     std::size_t max_watches = 16;

@@ -22,8 +22,7 @@ struct tls_options {
     std::string
         authorities;  ///< the CAs of the peers, roots or intermediates; those of the system are not trusted
     /// With "kv.ns.svc", a certificate for "a.kv.ns.svc" also names the node "a".
-    std::string
-        domain{};  // NOLINT(readability-redundant-member-init): or g++ warns where it is left out
+    std::string domain{};
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] COTERIE_DETAIL_CONSTEXPR const char* find_bad() const noexcept {

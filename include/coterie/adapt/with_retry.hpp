@@ -35,8 +35,7 @@ template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budg
           retry::observer Observer = retry::no_observer>
 struct retry_options {
     /// No attempt starts after the deadline. By default there is none.
-    retry::deadline
-        until{};  // NOLINT(readability-redundant-member-init): for -Wmissing-field-initializers
+    retry::deadline until{};
     /// The retry::pipeline that each attempt passes. By default it has no gates.
     Gates gates = Gates();
     /// The retry budget. By default only the policy limits retries.

@@ -77,7 +77,6 @@ enum class backup_errc : std::uint8_t {
 /// Why a backup was refused, and where.
 struct backup_error {
     backup_errc code;
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::string detail{};  ///< the place in the backup, or the file and its error
 
     /// Appends "the backup is damaged: wrong checksum in the frame at byte 18".

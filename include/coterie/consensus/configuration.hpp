@@ -117,7 +117,6 @@ struct member_disk {
 /// A regular type: each list is sorted by name and has no name twice, so equal values mean equal members. Empty: the
 /// node has not heard of its cluster.
 struct configuration {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     /// Members that elect and commit.
     std::vector<std::string> voters{};
     /// The old voters, while the cluster goes from one set to the other (joint consensus).
@@ -135,7 +134,6 @@ struct configuration {
     std::string election_rule{};
     /// Quorums that commit an entry. Empty: a majority.
     std::string commit_rule{};
-    // NOLINTEND(readability-redundant-member-init)
     /// The version of the state machine that each member must support. See `replicated_calls::raise_version`.
     std::uint32_t version = 0;
 

@@ -35,7 +35,6 @@ struct entry_mark {
     std::uint64_t index = 0;
     std::uint64_t term = 0;
     entry_kind kind = entry_kind::command;
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     configuration members{};
 
     friend bool operator==(const entry_mark&, const entry_mark&) = default;

@@ -100,7 +100,6 @@ struct leadership_offer {
 
 /// The state of a follower, as its leader sees it.
 struct peer_progress {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string name{};
     std::uint64_t disk = 0;   ///< the number of its disk; 0: not known
     bool is_learner = false;  ///< whether it is a learner, or its vote does not count yet
@@ -135,7 +134,6 @@ struct peer_progress {
     detail::member_report report{};      ///< what it has said of itself
     detail::leadership_offer offer{};    ///< whether it should lead
     std::uint64_t short_terms = 0;       ///< its terms and handovers since it has last led for long
-    // NOLINTEND(readability-redundant-member-init)
 
     /// Sends one message at a time from now on.
     void probe() noexcept { begin(progress_state::probe); }

@@ -152,7 +152,6 @@ struct raft_event {
 
     kind what{};
     std::uint64_t index = 0;
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::string node{};
 
     friend bool operator==(const raft_event&, const raft_event&) = default;
@@ -209,7 +208,6 @@ struct raft_status {
     /// The size of that snapshot; 0 for a state on disk, whose size is not known in advance.
     std::uint64_t snapshot_size = 0;
     /// The voters that have not responded to the first election of a new or restored cluster, which needs all of them.
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::string> awaited{};
     bool is_removed = false;
     std::uint32_t machine_version = 0;  ///< the highest version that this program supports

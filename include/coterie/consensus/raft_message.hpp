@@ -97,11 +97,9 @@ struct raft_message {
     std::uint64_t offset = 0;
     std::uint64_t size = 0;  ///< the size of the whole snapshot in bytes
     std::uint64_t sum = 0;   ///< a hash of the whole snapshot
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     entry_run<Command> entries{};
     std::vector<std::byte> part{};  ///< a part of a snapshot, or a notice
-    // NOLINTEND(readability-redundant-member-init)
-    std::uint64_t cluster_id = 0;  ///< the id that the sender's cluster has drawn; 0: none yet
+    std::uint64_t cluster_id = 0;   ///< the id that the sender's cluster has drawn; 0: none yet
     /// In the answer to a heartbeat with a `cluster_id`: for how long the sender elects no other leader.
     std::chrono::nanoseconds promise{};
 

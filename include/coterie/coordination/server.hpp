@@ -64,10 +64,8 @@ struct server_event {
 
     kind what{};
     std::uint64_t number = 0;
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     request asked{};
     reply answer{};
-    // NOLINTEND(readability-redundant-member-init)
 };
 
 /// Why a server refuses a message.

@@ -53,10 +53,8 @@ struct call_error {
     /// True: the outcome is unknown, so the call may have taken effect or may still do so. False: it was not applied,
     /// and never will be.
     bool is_indeterminate = false;
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::optional<Cause> cause{};  ///< the protocol's own error, if the protocol has ended the call
     std::string reason{};          ///< more for people to read, such as why the node has stopped
-    // NOLINTEND(readability-redundant-member-init)
 
     /// Appends "timed out (outcome unknown)", or "not the leader: b leads (not applied)".
     void append_to(std::string& out) const {

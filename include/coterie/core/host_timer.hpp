@@ -12,7 +12,6 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 
 /// Names a timer, for `host::cancel_timer`. A default one names none. Timers fire in the order of these values.
 struct host_timer {
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     steady_time when{};        ///< when it is due
     std::uint64_t serial = 0;  ///< counts the timers of the host, from 1
 

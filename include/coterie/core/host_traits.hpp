@@ -31,7 +31,7 @@ struct host_traits {
     /// The most calls with a timeout that are in flight in one protocol. The host refuses further ones.
     std::size_t max_calls = 65'536;
     /// The name of the node. It is valid as long as the host.
-    std::string_view node{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::string_view node{};
     /// Whether the host stores this protocol's records. A protocol with `static constexpr bool needs_storage = false`
     /// also runs on a host without a directory, and must then ask for no record and no snapshot.
     bool has_storage = false;
@@ -39,7 +39,7 @@ struct host_traits {
     /// another thread has come.
     bool has_real_time = false;
     /// The name that the user has given to the cluster; empty if there is none. It is valid as long as the host.
-    std::string_view cluster{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::string_view cluster{};
 };
 
 /// The stages of a graceful stop, in their order. All protocols of a host go through each of them together.

@@ -27,7 +27,7 @@ struct anti_entropy_part {
     std::uint64_t size = 0;    ///< bytes of the whole delta
     /// where `bytes` begin; in an acknowledgement, how many bytes have arrived
     std::uint64_t offset = 0;
-    std::vector<std::byte> bytes{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::vector<std::byte> bytes{};
 
     friend bool operator==(const anti_entropy_part&, const anti_entropy_part&) = default;
 };

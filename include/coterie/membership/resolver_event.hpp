@@ -71,11 +71,9 @@ struct lease_request {
 /// An event for the application. Its kind says which of the other fields is set.
 struct resolver_event {
     resolver_event_kind what = resolver_event_kind::gossip;
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::vector<std::string> members{};
     lease_request lease{};
     swim_event gossip{};
-    // NOLINTEND(readability-redundant-member-init)
     /// With `must_stop`: two clusters were active, and that of this node has ended in favour of the other.
     bool has_yielded = false;
 

@@ -23,11 +23,9 @@ struct resolver_options {
     std::uint64_t roles = 0;
     /// A node must stop when it has not reached a surviving side for this long. At least 8 times `probe_timeout`.
     std::chrono::nanoseconds stop_after = std::chrono::seconds(30);
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     /// How long the surviving side waits after SWIM's failures before it removes members.
     stability_limits stability{};
     swim_options swim{};
-    // NOLINTEND(readability-redundant-member-init)
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {

@@ -33,7 +33,6 @@ struct roster_member {
 struct roster {
     std::uint64_t cluster = 0;  ///< drawn when the cluster is founded
     std::uint64_t epoch = 0;    ///< grows by one with each change; 0: this node has no roster yet
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<roster_member> members{};  ///< the oldest first; each name once
     COTERIE_FIELDS(cluster, epoch, members)
 

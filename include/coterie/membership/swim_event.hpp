@@ -47,7 +47,6 @@ struct swim_event {
     swim_event_kind what;
     std::string member;  ///< the member that the event is about, or that has sent the broadcast
     /// The payload of a broadcast, or the address of the other process of a name conflict.
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::string payload{};
 
     friend bool operator==(const swim_event&, const swim_event&) = default;

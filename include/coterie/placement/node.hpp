@@ -19,14 +19,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 /// A machine that holds keys: its name, weight, zone and rack.
 struct node {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::string name;  ///< not empty, and different for each node
     /// Its share of the keys, beside those of the others: above 0, and best near 1.
     double weight = 1;
     /// Nodes that fail together, such as a data centre: copies go to several zones.
     std::string zone{};
     std::string rack{};  ///< the same within a zone
-    // NOLINTEND(readability-redundant-member-init)
 
     friend bool operator==(const node&, const node&) = default;
 };

@@ -104,7 +104,7 @@ struct replica_options {
 
     /// The name of the cluster, which the store records. A store with another name is refused. Empty: the name that the
     /// host was given, if any. Only the constructor reads it.
-    std::string_view cluster{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::string_view cluster{};
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
@@ -302,14 +302,11 @@ private:
     struct task {
         purpose what;
         std::uint64_t request = 0;
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         std::string from{};  // or the node that a hint is for
         wanted_answers answers{};
         std::pair<std::uint64_t, Key> key{};
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         std::string hinted_for{};
         std::size_t bytes = 0;  // of what is hinted
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         std::optional<std::uint64_t> age{};
         bool is_likely_there = false;  // see hint_queue
     };
@@ -330,11 +327,9 @@ private:
         bool was_complete = true;
         bool is_void = false;   // it must be done once more
         bool is_found = false;  // all that is missing is in `tokens`
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         std::vector<std::uint64_t> tokens{};
         std::size_t in_store = 0;   // keys that are being merged
         std::uint64_t request = 0;  // 0: nothing is being fetched
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         steady_time due{};
         unsigned attempts = 0;
         bool needs_pause = false;  // the next attempt is likely to fail in the same way

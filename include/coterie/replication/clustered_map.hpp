@@ -42,13 +42,11 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 /// The options of a `clustered_map`.
 struct clustered_map_options {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns
     /// `is_new_cluster` and `is_restored` of its `copies` also apply to the stored view.
     replicated_map_options map{};
     /// The nodes of the view are added to its `contacts`. Name a live node there if all of these may be gone.
     membership::swim_options members{};
     hash_key secret{};  ///< see store_identity
-    // NOLINTEND(readability-redundant-member-init)
     /// Whether changes of the ring are refused. A node without a stored view then need not ask the others for it.
     bool is_ring_fixed = false;
 

@@ -93,7 +93,6 @@ struct leader_follower_event {
     kind what{};
     std::uint64_t first = 0;
     std::uint64_t index = 0;
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::string node{};
 
     friend bool operator==(const leader_follower_event&, const leader_follower_event&) = default;
@@ -134,7 +133,7 @@ struct leader_follower_status {
     std::uint64_t snapshot_received = 0;
     std::uint64_t snapshot_size = 0;  ///< the size of that snapshot
     /// A member that must respond before this leader relies on nodes without a log; empty if there is none.
-    std::string awaited{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::string awaited{};
 
     /// Appends name=value for each; of followers their lag. The bytes of snapshots appear during a transfer.
     void append_to(std::string& out) const {

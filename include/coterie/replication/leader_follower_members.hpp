@@ -21,7 +21,6 @@ struct shipping_members {
     std::uint64_t epoch = 0;       ///< the epoch of that leader; 0 if there is no list
     std::uint64_t admissions = 0;  ///< its calls of `admit` so far
     /// All members, including the leader. It is empty while the nodes use the lists that they were constructed with.
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::vector<std::string> names{};
 
     friend bool operator==(const shipping_members&, const shipping_members&) = default;

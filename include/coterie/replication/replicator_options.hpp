@@ -18,7 +18,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 struct replicator_options {
     /// The names of the nodes that this one exchanges updates with. They must list this one too. The node's own name
     /// is ignored, so all nodes can have the same list.
-    std::vector<std::string> peers{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::vector<std::string> peers{};
     /// Whether the value is stored, if the host has a directory. False: nothing there is used or written.
     bool is_durable = true;
     /// Whether shares in maps of counters, and quota in bounded counters, pass from one start to another. False: each start
@@ -32,8 +32,7 @@ struct replicator_options {
     /// A snapshot replaces the log when that has this many bytes, and as many as the last snapshot.
     std::size_t snapshot_after_bytes = std::size_t{1} << 20;
     /// The intervals and limits of the exchange with each peer.
-    crdt::anti_entropy_options
-        exchange{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    crdt::anti_entropy_options exchange{};
     /// Whether a node that stores the value accepts peers in memory, for `update_options::replicas` and for a leave.
     /// A node in memory always does.
     bool counts_memory = false;

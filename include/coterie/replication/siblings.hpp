@@ -28,11 +28,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 /// A write to a key with `siblings`: a value, and what the client has read.
 template <class T>
 struct sibling_update {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     /// The context of what the client has read; empty if it has read nothing.
     causality::version_vector<> seen{};
     std::optional<T> value{};  ///< the new value, or nothing to delete what the client has read
-    // NOLINTEND(readability-redundant-member-init)
 
     friend bool operator==(const sibling_update&, const sibling_update&) = default;
 };

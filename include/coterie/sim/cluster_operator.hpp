@@ -61,7 +61,6 @@ private:
 struct procedures {
     using step = callback<void(node&, const step_done&)>;
 
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     /// Adds a new node, which has started with an empty disk, to the cluster.
     step add_member{};
     /// Removes a node that is lost, or that is about to leave.
@@ -80,7 +79,6 @@ struct procedures {
     /// Returns whether an action may begin now, and is not asked about one that is skipped anyway. The default destroys
     /// a disk only while the cluster has at least its first size.
     callback<bool(const fault&)> allows{};
-    // NOLINTEND(readability-redundant-member-init)
     std::chrono::nanoseconds stop_limit = std::chrono::seconds(5);
     /// The most procedures at once, on different nodes. So it is also the most disks that are lost at once.
     std::size_t max_running = 1;

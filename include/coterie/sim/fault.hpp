@@ -24,7 +24,6 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 /// A fault and its time. Members that its kind does not need are empty.
 struct fault {
     // Each has an initializer so that a designated one need not name all.
-    // NOLINTBEGIN(readability-redundant-member-init)
     std::chrono::nanoseconds at{};  ///< since the beginning of the world
     fault_kind kind = fault_kind::heal;
     std::string node{};  ///< the node, or the sender of a link
@@ -38,7 +37,6 @@ struct fault {
     std::string file{};
     link_change change = {};
     std::chrono::nanoseconds offset{};  ///< how far a wall clock is ahead of the true time
-    // NOLINTEND(readability-redundant-member-init)
 
     /// Appends "at 6s     crash n3".
     template <class Out>

@@ -72,9 +72,7 @@ namespace detail {
 
 /// What hosts send to each other.
 struct host_packet {
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
     std::vector<std::byte> bytes{};
-    // NOLINTNEXTLINE(readability-redundant-member-init)
     std::string label{};
     std::uint64_t boot = 0;      // of the sender
     std::uint64_t stream = 0;    // the number of the stream; 0: a datagram

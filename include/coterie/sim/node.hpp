@@ -115,7 +115,6 @@ public:
             node& self;
             steady_time when;
             timer_id timer{};
-            // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
             detail::anchor in_timer{};
 
             ~awaiter() {

@@ -55,7 +55,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 /// The result of a test, for `REQUIRE` or `EXPECT_TRUE`.
 struct [[nodiscard]] test_result {
     /// The seed, the failure, the shrunk faults and the path of the diagram. It is empty if the test has passed.
-    std::string report{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::string report{};
     /// The run that has failed. There is none if no single run shows the problem, as with nondeterminism.
     std::optional<found_failure> failure = std::nullopt;
 

@@ -63,11 +63,9 @@ struct bounds {
     bool slow_disks = false;    ///< whether a write waits for the action `sync`
     bool repeats_boot = false;  ///< whether all starts of all nodes have the same boot number
     int patience_of_a = 1;  ///< the election timeout of `a`, as a multiple of that of the others
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     consensus::replicated_options options{};
     /// Empty: each delivery is a step. Otherwise a step is an action, any partition, and one of these runs.
     std::vector<network> coarse{};
-    // NOLINTEND(readability-redundant-member-init)
     std::vector<limit> limits;  ///< an action that is not listed does not happen
     std::size_t depth = 255;    ///< the most steps in a trace
 

@@ -30,12 +30,10 @@ struct task {
     operation command;
     std::size_t left = 0;  // keys
     std::int64_t count = 0;
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     std::vector<std::string> parts{};  // of an array
     std::size_t size = 0;              // of these, in bytes
     std::string reply{};
     std::string error{};
-    // NOLINTEND(readability-redundant-member-init)
     bool has_written = false;   // some key
     bool is_surely_not = true;  // the error says that its key was not written
 
@@ -76,14 +74,12 @@ struct step {
     std::uint32_t key = 0;
     unsigned attempts = 0;
     bool is_write = false;
-    bool replaces = false;  // it writes a SET or a DEL
-    bool is_sure = false;   // what was read stays
-    std::int64_t gain = 0;  // what the command has counted when this has been written
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
+    bool replaces = false;        // it writes a SET or a DEL
+    bool is_sure = false;         // what was read stays
+    std::int64_t gain = 0;        // what the command has counted when this has been written
     std::optional<entry> seen{};  // what INCR has added to
     bool leads = false;           // it counts in its crowd
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
-    std::vector<step> others{};  // that came before it, and are done with it
+    std::vector<step> others{};   // that came before it, and are done with it
 
     [[nodiscard]] task& command() const { return of->tasks[place]; }
     /// Without a cluster time only keys without a deadline are handled, for which any time will do.

@@ -62,7 +62,6 @@ struct raft_state {
         std::uint64_t round = 0;  // 0: none has begun since it came
         std::uint64_t index = 0;  // what has to be applied
         bool is_confirmed = false;
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
         steady_time ends_at{};
     };
     /// A state that this node sends, with its members before it.

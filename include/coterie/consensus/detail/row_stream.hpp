@@ -120,10 +120,8 @@ public:
             invalid
         };
         kind what = kind::incomplete;
-        // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
         std::vector<row_change> rows{};
         std::vector<std::byte> header{};
-        // NOLINTEND(readability-redundant-member-init)
     };
 
     /// Returns the offset of the next byte that is needed.

@@ -29,11 +29,9 @@ struct ballot {
 /// The state of an acceptor.
 template <class Value>
 struct paxos_vote {
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     ballot promised{};
     ballot accepted{};
     Value value{};  // that was accepted
-    // NOLINTEND(readability-redundant-member-init)
     COTERIE_FIELDS(promised, accepted, value)
 
     /// Phase 1. Returns: false if a higher ballot has the promise.

@@ -52,11 +52,9 @@ struct roster_message {
     std::uint64_t cluster = 0;  // of the sender's roster
     std::uint64_t epoch = 0;
     std::uint64_t round = 0;
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     ballot number{};
     ballot accepted{};
     roster value{};
-    // NOLINTEND(readability-redundant-member-init)
     bool holds_lease = false;  // in `present`
     COTERIE_FIELDS(kind, cluster, epoch, round, number, accepted, value, holds_lease)
 

@@ -45,10 +45,8 @@ struct etcd_context {
 // NOLINTNEXTLINE(bugprone-exception-escape): the destructor of JSON allocates
 struct etcd_response {
     std::uint64_t number = 0;
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     etcd_error error{};
     json body{};
-    // NOLINTEND(readability-redundant-member-init)
 };
 
 class etcd_calls {
@@ -95,8 +93,7 @@ private:
         bool is_sent = false;
         bool is_repeated = false;  // with a new token
         std::uint64_t login = 0;   // the one that its token is from
-        std::string
-            first_line{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+        std::string first_line{};
     };
 
     void send(std::uint64_t number, call& k, const etcd_context& c);

@@ -38,7 +38,7 @@ enum class etcd_cause : std::uint8_t {
 struct etcd_error {
     coordination::store_errc what{};
     etcd_cause cause{};
-    std::string reason{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+    std::string reason{};
 
     explicit operator bool() const noexcept { return what != coordination::store_errc::none; }
     [[nodiscard]] coordination::reply as_reply() const { return {.error = what, .reason = reason}; }

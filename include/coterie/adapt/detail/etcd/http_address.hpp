@@ -17,7 +17,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 /// Where a server is: https://[::1]:2379.
 struct http_address {
     bool is_secure = false;
-    std::string host{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
+    std::string host{};
     int port = 0;
 
     /// Returns an address without a host if the text is invalid.

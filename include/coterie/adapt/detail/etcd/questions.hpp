@@ -65,10 +65,8 @@ private:
         step at{};
         std::uint64_t term = 0;
         bool may_have_foreign_places = false;
-        // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
         coordination::reply first{};  // the answer that the next step confirms or corrects
         etcd_pages pages{};
-        // NOLINTEND(readability-redundant-member-init)
     };
 
     void send(question q, step next, etcd_call text, const etcd_context& c);

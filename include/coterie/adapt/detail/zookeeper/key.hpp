@@ -24,7 +24,6 @@ struct zookeeper_node {
     std::string path;
     bool exists = false;
     Stat stat{};
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::optional<std::string> data{};
     bool has_keeper = false;
 

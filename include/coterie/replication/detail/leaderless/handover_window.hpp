@@ -23,7 +23,6 @@ struct handover {
     Value value;
     std::uint64_t request = 0;
     std::size_t bytes = 0;  // of the value
-    // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     steady_time expires{};
 };
 

@@ -74,7 +74,6 @@ private:
         position_cell cell{};
         std::uint64_t rest = 0;  // to fetch: the sum of what is to come
         // To fetch: their hashes. Exact: those that were fetched.
-        // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
         std::vector<std::uint64_t> wanted{};
     };
     using view = range_view<IdSize>;

@@ -73,7 +73,7 @@ struct link_header {
     bool is_in_memory = false;  // What the sender acknowledges is on no disk.
     /// The signature of the sender's value. A message with an exchange leaves it out, because a node sends no delta
     /// before it has accepted a summary, whose message has one.
-    std::vector<std::byte> type{};  // NOLINT(readability-redundant-member-init): or g++ warns
+    std::vector<std::byte> type{};
     COTERIE_FIELDS(session, receiver, number, incarnation, level, round, response, offer,
                    wants_reply, declines_handoff, is_departing, is_in_memory, type)
 

@@ -19,11 +19,9 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 template <crdt::delta_lattice State>
 struct shared_state {
     State value{};
-    // NOLINTBEGIN(readability-redundant-member-init): or g++ warns
     /// Only nodes of 0.3.0 write and read these, for their takeovers.
     crdt::g_counter<> versions{};
     ledger handoffs{};
-    // NOLINTEND(readability-redundant-member-init)
     /// Whether it may hold updates that its sender did not make: see mesh_relay.hpp. It stands here and not in the
     /// message, because it must stay with a delta that is joined, sent in parts or kept for a gap.
     bool is_second_hand = false;

@@ -51,8 +51,6 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 /// What an acceptor has promised and accepted for the next view.
 using ring_vote = coterie::detail::paxos_vote<optional_view>;
 
-// NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
-
 enum class ring_message_kind : std::uint8_t {
     status,     // the sender's number, and its progress in a change
     view,       // `vote.value` has been chosen
@@ -96,8 +94,6 @@ struct ring_record {
     COTERIE_FIELDS(cluster, view, is_recovering, vote)
     friend bool operator==(const ring_record&, const ring_record&) = default;
 };
-
-// NOLINTEND(readability-redundant-member-init)
 
 /// Returns the id of the cluster that begins with a view. For plain nodes and options it hashes only the replication
 /// factor and the names, because the released `kv` names its protocols by that hash.
