@@ -1413,6 +1413,40 @@ concept environment_with = environment<T> && std::same_as<typename T::wall_clock
 
 }
 
+// <coterie/core/detail/printer.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+struct printer;
+
+enum class printed_shape : std::uint8_t {
+    list,
+    map,
+    crdt_set,
+    crdt_map,
+    crdt_value,
+    crdt_values,
+    crdt_flag,
+};
+
+template <printed_shape Shape>
+struct printed_as {
+    static constexpr printed_shape shape = Shape;
+};
+
+template <printed_shape Shape>
+struct printed_as_range : printed_as<Shape> {
+    static constexpr bool is_range = true;
+};
+
+template <class T, printed_shape Shape>
+concept has_shape = printer<T>::shape == Shape;
+
+template <class Writer, class Part>
+concept can_print = requires(Writer& out, const Part& x) { put_element_text(out, x); };
+
+}
+
 // <coterie/causality/bounded_clock.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -1763,6 +1797,22 @@ inline clock_error_bound kernel_clock_error::read() const noexcept { return {}; 
 #endif
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::causality::clock_interval> {
+    static void write(auto& out, const causality::clock_interval& x) {
+        out("[", x.earliest.time_since_epoch().count(), "ns, ", x.latest.time_since_epoch().count(),
+            "ns] ", x.status);
+    }
+};
+
+template <>
+struct coterie::detail::printer<coterie::causality::clock_error_bound> {
+    static void write(auto& out, const causality::clock_error_bound& x) {
+        out(x.status, ", max_error=", x.max_error.count(),
+            "ns, drift_per_second=", x.drift_per_second.count(), "ns");
+    }
+};
 #include <algorithm>
 #include <vector>
 #include <atomic>
@@ -2015,446 +2065,6 @@ template <class Array, class Property>
 }
 
 }
-
-// <coterie/causality/detail/dot_cloud.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
-
-template <class Range>
-class dot_cloud {
-    using replica = decltype(Range::replica);
-    using chunk = std::vector<Range>;
-
-public:
-
-    struct cursor {
-        const Range* at;
-        const chunk* current;
-        const chunk* last;
-
-        [[nodiscard]] bool is_valid() const { return at != current->data() + current->size(); }
-        [[nodiscard]] bool is_of(const replica& r) const { return is_valid() && at->replica == r; }
-        const Range* operator->() const { return at; }
-        void next() {
-            ++at;
-            if (!is_valid() && current != last) at = (++current)->data();
-        }
-    };
-
-    dot_cloud() = default;
-    explicit dot_cloud(chunk&& sorted) noexcept { ranges_.own = std::move(sorted); }
-
-    [[nodiscard]] std::size_t size() const {
-        return is_split() ? ranges_.heap.read().size : ranges_.own.size();
-    }
-    [[nodiscard]] bool empty() const { return !is_split() && ranges_.own.empty(); }
-    [[nodiscard]] bool is_pinned() const { return ranges_.is_pinned(); }
-
-    [[nodiscard]] const chunk& pin() const { return ranges_.pin(); }
-
-    [[nodiscard]] cursor begin() const { return cursor_at({0, 0}); }
-
-    [[nodiscard]] cursor from(const replica& r, std::uint64_t counter) const {
-        return cursor_at(empty() ? place{0, 0} : place_of(r, counter));
-    }
-
-    [[nodiscard]] std::uint64_t last_of(const replica& r) const {
-        const auto [c, i] = place_of(r, ~std::uint64_t{0});
-        if (c == 0 && i == 0) return 0;
-        const Range& before = i == 0 ? chunks()[c - 1].back() : chunks()[c][i - 1];
-        return before.replica == r ? before.last : 0;
-    }
-
-    bool insert(const Range& added) {
-        if (is_split()) return join(added);
-        const bool is_last =
-            empty() || is_before(ranges_.own.back(), added.replica, added.first - 1);
-        if (!is_last) return join(added);
-        ranges_.own.reserve(2);
-        ranges_.own.push_back(added);
-        return true;
-    }
-
-    [[gnu::noinline]] std::uint64_t take_run(const replica& r, std::uint64_t last) {
-        rearrange();
-        return absorb(place_of(r, 0), r, last);
-    }
-
-    friend bool operator==(const dot_cloud& a, const dot_cloud& b) {
-        if (a.size() != b.size()) return false;
-        for (cursor x = a.begin(), y = b.begin(); x.is_valid(); x.next(), y.next())
-            if (*x.at != *y.at) return false;
-        return true;
-    }
-
-private:
-    static constexpr std::size_t most_in_chunk = 64;
-
-    struct place {
-        std::size_t chunk_index;
-        std::size_t index;
-    };
-    struct pieces {
-        std::vector<chunk> chunks;
-        std::size_t size = 0;
-
-        explicit operator chunk() const {
-            chunk all;
-            for (const chunk& ranges : chunks) all.insert(all.end(), ranges.begin(), ranges.end());
-            return all;
-        }
-    };
-
-    [[nodiscard]] bool is_split() const { return ranges_.heap.has_value(); }
-    [[nodiscard]] std::span<const chunk> chunks() const {
-        if (is_split()) return ranges_.heap.read().chunks;
-        return {&ranges_.own, 1};
-    }
-    [[nodiscard]] chunk& chunk_at(std::size_t c) {
-        return is_split() ? ranges_.heap.edit().chunks[c] : ranges_.own;
-    }
-    [[nodiscard]] cursor cursor_at(place p) const {
-        const chunk& ranges = chunks()[p.chunk_index];
-        return {ranges.data() + p.index, &ranges, &chunks().back()};
-    }
-
-    [[nodiscard, gnu::noinline, gnu::flatten]] place place_of(const replica& r,
-                                                              std::uint64_t counter) const {
-        const auto is_earlier = [&](const Range& x) { return is_before(x, r, counter); };
-        const auto ends_before = [&](const chunk& ranges) { return is_earlier(ranges.back()); };
-        const auto all = chunks();
-        const auto c =
-            coterie::detail::count_leading_branchless(all.first(all.size() - 1), ends_before);
-
-        for (std::size_t i = 0; is_split() && i < all[c].size(); i += 2)
-            coterie::detail::prefetch(&all[c][i]);
-        return {c, coterie::detail::count_leading_branchless(all[c], is_earlier)};
-    }
-
-    static auto nth(auto& all, std::size_t i) { return all.begin() + std::ptrdiff_t(i); }
-    static bool is_before(const Range& x, const replica& r, std::uint64_t counter) {
-        return x.replica == r ? x.last < counter : x.replica < r;
-    }
-    static bool continues(const Range& x, const replica& r, std::uint64_t last) {
-        return x.replica == r && x.first <= last + 1;
-    }
-
-    [[gnu::noinline]] bool join(const Range& added) {
-        if (is_split() || ranges_.own.size() > most_in_chunk) rearrange();
-        const auto [c, i] = place_of(added.replica, added.first - 1);
-        chunk& ranges = chunk_at(c);
-        if (i < ranges.size() && continues(ranges[i], added.replica, added.last)) {
-            Range& grown = ranges[i];
-            if (grown.first <= added.first && added.last <= grown.last) return false;
-            grown.first = std::min(grown.first, added.first);
-            grown.last = absorb({c, i + 1}, added.replica, std::max(grown.last, added.last));
-            return true;
-        }
-        ranges.insert(nth(ranges, i), added);
-        if (!is_split()) return true;
-        ++ranges_.heap.edit().size;
-        if (ranges.size() < most_in_chunk) return true;
-        chunk upper(ranges.begin() + most_in_chunk / 2, ranges.end());
-        ranges_.heap.edit().chunks.insert(nth(ranges_.heap.edit().chunks, c + 1), std::move(upper));
-        chunk_at(c).resize(most_in_chunk / 2);
-        return true;
-    }
-
-    std::uint64_t absorb(place start, const replica& r, std::uint64_t last) {
-        auto [c, i] = start;
-        for (; c < chunks().size(); ++c, i = 0) {
-            chunk& ranges = chunk_at(c);
-            const auto first = nth(ranges, i);
-            auto end = first;
-            for (; end != ranges.end() && continues(*end, r, last); ++end)
-                last = std::max(last, end->last);
-            if (is_split()) ranges_.heap.edit().size -= static_cast<std::size_t>(end - first);
-            end = ranges.erase(first, end);
-            if (end != ranges.end()) break;
-        }
-        const std::size_t first_empty = start.chunk_index + (start.index == 0 ? 0 : 1);
-        if (!is_split() || c <= first_empty) return last;
-        auto& all = ranges_.heap.edit().chunks;
-        all.erase(nth(all, first_empty), nth(all, c));
-        if (all.empty()) ranges_.heap = {};
-        return last;
-    }
-
-    [[gnu::noinline]] void rearrange() {
-        if (is_pinned()) {
-            ranges_.heap = {};
-        } else if (ranges_.own.size() > most_in_chunk) {
-            pieces cut{.chunks = {}, .size = ranges_.own.size()};
-            for (std::size_t i = 0; i < cut.size; i += most_in_chunk / 2)
-                cut.chunks.emplace_back(
-                    &ranges_.own[i],
-                    ranges_.own.data() + std::min(i + most_in_chunk / 2, cut.size));
-            ranges_.heap = decltype(ranges_.heap)(std::move(cut));
-            ranges_.own = chunk();
-        }
-    }
-
-    pinnable<chunk, pieces> ranges_;
-};
-
-}
-#include <optional>
-
-// <coterie/causality/error.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality {
-
-enum class causality_errc : std::uint8_t {
-
-    counter_exhausted,
-
-    unknown_member,
-
-    retired_otherwise,
-};
-
-[[nodiscard]] constexpr const char* describe(causality_errc code) noexcept {
-    switch (code) {
-        case causality_errc::counter_exhausted: return "counter of the replica is exhausted";
-        case causality_errc::unknown_member: return "not a member";
-        case causality_errc::retired_otherwise:
-            return "replica already retired with a different event count";
-    }
-    return "unknown causality error";
-}
-
-inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
-
-}
-#include <array>
-
-// <coterie/core/hashable.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <class T>
-concept hashable = std::equality_comparable<T> && requires(const T& x) {
-    { std::hash<T>()(x) } -> std::convertible_to<std::size_t>;
-};
-
-}
-
-// <coterie/causality/replica_id.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality {
-
-template <class R>
-concept replica_name = std::regular<R> && std::totally_ordered<R> && hashable<R>;
-
-struct replica_id {
-    std::uint64_t id = 0;
-    std::uint64_t incarnation = 0;
-
-    [[nodiscard]] constexpr std::array<std::byte, 16> bytes() const noexcept {
-        std::array<std::byte, 16> out{};
-        coterie::detail::store<std::endian::big>(id, out.data());
-        coterie::detail::store<std::endian::big>(incarnation, out.data() + 8);
-        return out;
-    }
-
-    [[nodiscard]] static constexpr replica_id from_bytes(
-        std::span<const std::byte, 16> bytes) noexcept {
-        return {coterie::detail::load<std::uint64_t, std::endian::big>(bytes.data()),
-                coterie::detail::load<std::uint64_t, std::endian::big>(bytes.data() + 8)};
-    }
-
-    template <class Out>
-    constexpr void append_to(Out& out) const {
-        coterie::detail::append_decimal(out, id);
-        out.append(".");
-        coterie::detail::append_decimal(out, incarnation);
-    }
-
-    friend constexpr auto operator<=>(const replica_id&, const replica_id&) = default;
-};
-
-}
-
-template <>
-struct std::hash<coterie::causality::replica_id> {
-    static constexpr std::uint64_t wide(const coterie::causality::replica_id& r) noexcept {
-        return coterie::detail::mix64(r.id +
-                                      coterie::detail::mix64(r.incarnation + 0x9E3779B97F4A7C15U));
-    }
-    constexpr std::size_t operator()(const coterie::causality::replica_id& r) const noexcept {
-        return static_cast<std::size_t>(wide(r));
-    }
-};
-
-// <coterie/causality/dot.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality {
-
-template <replica_name Replica = replica_id>
-struct dot {
-    Replica replica{};
-    std::uint64_t counter = 0;
-
-    template <class Out>
-    constexpr void append_to(Out& out) const
-        requires text_form<Replica>
-    {
-        with_text(replica, [&out](auto text) { out.append(text); });
-        out.append(":");
-        coterie::detail::append_decimal(out, counter);
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] friend auto operator<=>(const dot&, const dot&) = default;
-    friend bool operator==(const dot&, const dot&) = default;
-};
-
-}
-
-template <class Replica>
-struct std::hash<coterie::causality::dot<Replica>> {
-    constexpr std::size_t operator()(const coterie::causality::dot<Replica>& d) const noexcept {
-        return static_cast<std::size_t>(coterie::detail::mix64(std::hash<Replica>()(d.replica) +
-                                                               coterie::detail::mix64(d.counter)));
-    }
-};
-#include <initializer_list>
-
-// <coterie/causality/detail/counters_x86.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
-
-struct counters_order {
-    bool any_less = false;
-    bool any_greater = false;
-};
-
-constexpr counters_order compare_some(const std::uint64_t* a, const std::uint64_t* b,
-                                      std::size_t begin, std::size_t end) noexcept {
-    std::uint64_t less = 0, greater = 0;
-    for (std::size_t i = begin; i < end; ++i) {
-        less |= a[i] < b[i] ? 1U : 0U;
-        greater |= a[i] > b[i] ? 1U : 0U;
-    }
-    return {less != 0, greater != 0};
-}
-
-constexpr void raise_some(std::uint64_t* mine, const std::uint64_t* theirs, std::size_t begin,
-                          std::size_t end) noexcept {
-    for (std::size_t i = begin; i < end; ++i) mine[i] = mine[i] < theirs[i] ? theirs[i] : mine[i];
-}
-
-inline constexpr std::size_t counters_at_once = 32;
-
-#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
-
-namespace x86 {
-
-enum class level : std::uint8_t {
-    none,
-    avx2,
-    avx512,
-};
-
-[[nodiscard]] inline level best_level() noexcept {
-    if (__builtin_cpu_supports("avx512vl")) return level::avx512;
-    return __builtin_cpu_supports("avx2") ? level::avx2 : level::none;
-}
-
-using u64x4 [[gnu::vector_size(32), gnu::aligned(8), gnu::may_alias]] = std::uint64_t;
-inline constexpr std::size_t lanes = 4;
-
-#define COTERIE_DETAIL_AVX2_PART [[gnu::target("avx2"), gnu::always_inline]] inline
-
-COTERIE_DETAIL_AVX2_PART bool any(const u64x4& x) noexcept {
-    bool is_any;
-    __asm__("vptest {%1, %1|%1, %1}\n\tsetne %0" : "=q"(is_any) : "x"(x) : "cc");
-    return is_any;
-}
-
-COTERIE_DETAIL_AVX2_PART counters_order compare_part(const std::uint64_t* a, const std::uint64_t* b,
-                                                     std::size_t size) noexcept {
-    counters_order order;
-    std::size_t i = 0;
-    while (i + lanes <= size && !(order.any_less && order.any_greater)) {
-        u64x4 less{}, greater{};
-        const std::size_t end = size - i < counters_at_once ? size : i + counters_at_once;
-        for (; i + lanes <= end; i += lanes) {
-            const u64x4 x = *reinterpret_cast<const u64x4*>(a + i);
-            const u64x4 y = *reinterpret_cast<const u64x4*>(b + i);
-            const u64x4 larger = x < y ? y : x;
-            less |= larger ^ x;
-            greater |= larger ^ y;
-        }
-        order.any_less = order.any_less || any(less);
-        order.any_greater = order.any_greater || any(greater);
-    }
-    const counters_order rest = compare_some(a, b, i, size);
-    return {order.any_less || rest.any_less, order.any_greater || rest.any_greater};
-}
-
-COTERIE_DETAIL_AVX2_PART void raise_part(std::uint64_t* mine, const std::uint64_t* theirs,
-                                         std::size_t size) noexcept {
-    std::size_t i = 0;
-    for (; i + lanes <= size; i += lanes) {
-        const u64x4 x = *reinterpret_cast<const u64x4*>(mine + i);
-        const u64x4 y = *reinterpret_cast<const u64x4*>(theirs + i);
-        *reinterpret_cast<u64x4*>(mine + i) = x < y ? y : x;
-    }
-    raise_some(mine, theirs, i, size);
-}
-
-#undef COTERIE_DETAIL_AVX2_PART
-
-[[gnu::target("avx2")]] inline counters_order compare_avx2(const std::uint64_t* a,
-                                                           const std::uint64_t* b,
-                                                           std::size_t size) noexcept {
-    return compare_part(a, b, size);
-}
-[[gnu::target("avx2,avx512f,avx512vl")]] inline counters_order compare_avx512(
-    const std::uint64_t* a, const std::uint64_t* b, std::size_t size) noexcept {
-    return compare_part(a, b, size);
-}
-[[gnu::target("avx2")]] inline void raise_avx2(std::uint64_t* mine, const std::uint64_t* theirs,
-                                               std::size_t size) noexcept {
-    raise_part(mine, theirs, size);
-}
-[[gnu::target("avx2,avx512f,avx512vl")]] inline void raise_avx512(std::uint64_t* mine,
-                                                                  const std::uint64_t* theirs,
-                                                                  std::size_t size) noexcept {
-    raise_part(mine, theirs, size);
-}
-
-}
-
-#endif
-
-inline counters_order compare_counters(const std::uint64_t* a, const std::uint64_t* b,
-                                       std::size_t size) noexcept {
-#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
-    switch (size < x86::lanes ? x86::level::none : x86::best_level()) {
-        case x86::level::avx512: return x86::compare_avx512(a, b, size);
-        case x86::level::avx2: return x86::compare_avx2(a, b, size);
-        case x86::level::none: break;
-    }
-#endif
-    counters_order order;
-    for (std::size_t i = 0; i < size && !(order.any_less && order.any_greater);
-         i += counters_at_once) {
-        const std::size_t end = size - i < counters_at_once ? size : i + counters_at_once;
-        const counters_order some = compare_some(a, b, i, end);
-        order.any_less = order.any_less || some.any_less;
-        order.any_greater = order.any_greater || some.any_greater;
-    }
-    return order;
-}
-
-inline void raise_counters(std::uint64_t* mine, const std::uint64_t* theirs,
-                           std::size_t size) noexcept {
-#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
-    switch (size < x86::lanes ? x86::level::none : x86::best_level()) {
-        case x86::level::avx512: return x86::raise_avx512(mine, theirs, size);
-        case x86::level::avx2: return x86::raise_avx2(mine, theirs, size);
-        case x86::level::none: break;
-    }
-#endif
-    raise_some(mine, theirs, 0, size);
-}
-
-}
 #include <new>
 
 // <coterie/core/detail/small_vector.hpp>
@@ -2632,6 +2242,456 @@ private:
     std::uint32_t size_ = 0;
     std::uint32_t capacity_ = inline_capacity;
 };
+
+}
+
+// <coterie/causality/detail/dot_cloud.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
+
+template <class Range>
+class dot_cloud {
+    using replica = decltype(Range::replica);
+    using chunk = std::vector<Range>;
+
+public:
+
+    struct cursor {
+        const Range* at;
+        const chunk* current;
+        const chunk* last;
+
+        [[nodiscard]] bool is_valid() const { return at != current->data() + current->size(); }
+        [[nodiscard]] bool is_of(const replica& r) const { return is_valid() && at->replica == r; }
+        const Range* operator->() const { return at; }
+        void next() {
+            ++at;
+            if (!is_valid() && current != last) at = (++current)->data();
+        }
+    };
+
+    dot_cloud() = default;
+    explicit dot_cloud(chunk&& sorted) noexcept { ranges_.own = std::move(sorted); }
+
+    [[nodiscard]] std::size_t size() const {
+        return is_split() ? ranges_.heap.read().size : ranges_.own.size();
+    }
+    [[nodiscard]] bool empty() const { return !is_split() && ranges_.own.empty(); }
+    [[nodiscard]] bool is_pinned() const { return ranges_.is_pinned(); }
+
+    [[nodiscard]] const chunk& pin() const { return ranges_.pin(); }
+
+    [[nodiscard]] cursor begin() const { return cursor_at({0, 0}); }
+
+    [[nodiscard]] cursor from(const replica& r, std::uint64_t counter) const {
+        return cursor_at(empty() ? place{0, 0} : place_of(r, counter));
+    }
+
+    [[nodiscard]] std::uint64_t last_of(const replica& r) const {
+        const auto [c, i] = place_of(r, ~std::uint64_t{0});
+        if (c == 0 && i == 0) return 0;
+        const Range& before = i == 0 ? chunks()[c - 1].back() : chunks()[c][i - 1];
+        return before.replica == r ? before.last : 0;
+    }
+
+    bool insert(const Range& added) {
+        if (is_split()) return join(added);
+        const bool is_last =
+            empty() || is_before(ranges_.own.back(), added.replica, added.first - 1);
+        if (!is_last) return join(added);
+        ranges_.own.reserve(2);
+        ranges_.own.push_back(added);
+        return true;
+    }
+
+    [[gnu::noinline]] std::uint64_t take_run(const replica& r, std::uint64_t last) {
+        rearrange();
+        return absorb(place_of(r, 0), r, last);
+    }
+
+    friend bool operator==(const dot_cloud& a, const dot_cloud& b) {
+        if (a.size() != b.size()) return false;
+        for (cursor x = a.begin(), y = b.begin(); x.is_valid(); x.next(), y.next())
+            if (*x.at != *y.at) return false;
+        return true;
+    }
+
+private:
+    static constexpr std::size_t most_in_chunk = 64;
+
+    struct place {
+        std::size_t chunk_index;
+        std::size_t index;
+    };
+    struct pieces {
+
+        coterie::detail::small_vector<chunk, 0> chunks;
+        std::size_t size = 0;
+
+        explicit operator chunk() const {
+            chunk all;
+            for (const chunk& ranges : chunks) {
+                for (const Range& x : ranges) all.push_back(x);
+            }
+            return all;
+        }
+    };
+
+    [[nodiscard]] bool is_split() const { return ranges_.heap.has_value(); }
+    [[nodiscard]] std::span<const chunk> chunks() const {
+        if (is_split()) return ranges_.heap.read().chunks;
+        return {&ranges_.own, 1};
+    }
+    [[nodiscard]] chunk& chunk_at(std::size_t c) {
+        return is_split() ? ranges_.heap.edit().chunks[c] : ranges_.own;
+    }
+    [[nodiscard]] cursor cursor_at(place p) const {
+        const chunk& ranges = chunks()[p.chunk_index];
+        return {ranges.data() + p.index, &ranges, &chunks().back()};
+    }
+
+    [[nodiscard, gnu::noinline, gnu::flatten]] place place_of(const replica& r,
+                                                              std::uint64_t counter) const {
+        const auto is_earlier = [&](const Range& x) { return is_before(x, r, counter); };
+        const auto ends_before = [&](const chunk& ranges) { return is_earlier(ranges.back()); };
+        const auto all = chunks();
+        const auto c =
+            coterie::detail::count_leading_branchless(all.first(all.size() - 1), ends_before);
+
+        for (std::size_t i = 0; is_split() && i < all[c].size(); i += 2)
+            coterie::detail::prefetch(&all[c][i]);
+        return {c, coterie::detail::count_leading_branchless(all[c], is_earlier)};
+    }
+
+    static auto nth(auto& all, std::size_t i) { return all.begin() + std::ptrdiff_t(i); }
+    static bool is_before(const Range& x, const replica& r, std::uint64_t counter) {
+        return x.replica == r ? x.last < counter : x.replica < r;
+    }
+    static bool continues(const Range& x, const replica& r, std::uint64_t last) {
+        return x.replica == r && x.first <= last + 1;
+    }
+
+    [[gnu::noinline]] bool join(const Range& added) {
+        if (is_split() || ranges_.own.size() > most_in_chunk) rearrange();
+        const auto [c, i] = place_of(added.replica, added.first - 1);
+        chunk& ranges = chunk_at(c);
+        if (i < ranges.size() && continues(ranges[i], added.replica, added.last)) {
+            Range& grown = ranges[i];
+            if (grown.first <= added.first && added.last <= grown.last) return false;
+            grown.first = std::min(grown.first, added.first);
+            grown.last = absorb({c, i + 1}, added.replica, std::max(grown.last, added.last));
+            return true;
+        }
+        ranges.insert(nth(ranges, i), added);
+        if (!is_split()) return true;
+        ++ranges_.heap.edit().size;
+        if (ranges.size() < most_in_chunk) return true;
+        chunk upper(&ranges[most_in_chunk / 2], ranges.data() + ranges.size());
+        ranges_.heap.edit().chunks.insert(nth(ranges_.heap.edit().chunks, c + 1), std::move(upper));
+        chunk_at(c).erase(nth(chunk_at(c), most_in_chunk / 2), chunk_at(c).end());
+        return true;
+    }
+
+    std::uint64_t absorb(place start, const replica& r, std::uint64_t last) {
+        auto [c, i] = start;
+        for (; c < chunks().size(); ++c, i = 0) {
+            chunk& ranges = chunk_at(c);
+            const auto first = nth(ranges, i);
+            auto end = first;
+            for (; end != ranges.end() && continues(*end, r, last); ++end)
+                last = std::max(last, end->last);
+            if (is_split()) ranges_.heap.edit().size -= static_cast<std::size_t>(end - first);
+            end = ranges.erase(first, end);
+            if (end != ranges.end()) break;
+        }
+        const std::size_t first_empty = start.chunk_index + (start.index == 0 ? 0 : 1);
+        if (!is_split() || c <= first_empty) return last;
+        auto& all = ranges_.heap.edit().chunks;
+        all.erase(nth(all, first_empty), nth(all, c));
+        if (all.empty()) ranges_.heap = {};
+        return last;
+    }
+
+    [[gnu::noinline]] void rearrange() {
+        if (is_pinned()) {
+            ranges_.heap = {};
+        } else if (ranges_.own.size() > most_in_chunk) {
+            pieces cut{.chunks = {}, .size = ranges_.own.size()};
+            for (std::size_t i = 0; i < cut.size; i += most_in_chunk / 2)
+                cut.chunks.emplace_back(
+                    &ranges_.own[i],
+                    ranges_.own.data() + std::min(i + most_in_chunk / 2, cut.size));
+            ranges_.heap = decltype(ranges_.heap)(std::move(cut));
+            ranges_.own = chunk();
+        }
+    }
+
+    pinnable<chunk, pieces> ranges_;
+};
+
+}
+#include <optional>
+
+// <coterie/causality/error.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
+
+enum class causality_errc : std::uint8_t {
+
+    counter_exhausted,
+
+    unknown_member,
+
+    retired_otherwise,
+};
+
+[[nodiscard]] constexpr const char* describe(causality_errc code) noexcept {
+    switch (code) {
+        case causality_errc::counter_exhausted: return "counter of the replica is exhausted";
+        case causality_errc::unknown_member: return "not a member";
+        case causality_errc::retired_otherwise:
+            return "replica already retired with a different event count";
+    }
+    return "unknown causality error";
+}
+
+inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
+
+}
+#include <array>
+
+// <coterie/core/hashable.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class T>
+concept hashable = std::equality_comparable<T> && requires(const T& x) {
+    { std::hash<T>()(x) } -> std::convertible_to<std::size_t>;
+};
+
+}
+
+// <coterie/causality/replica_id.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
+
+template <class R>
+concept replica_name = std::regular<R> && std::totally_ordered<R> && hashable<R>;
+
+struct replica_id {
+    std::uint64_t id = 0;
+    std::uint64_t incarnation = 0;
+
+    [[nodiscard]] constexpr std::array<std::byte, 16> bytes() const noexcept {
+        std::array<std::byte, 16> out{};
+        coterie::detail::store<std::endian::big>(id, out.data());
+        coterie::detail::store<std::endian::big>(incarnation, out.data() + 8);
+        return out;
+    }
+
+    [[nodiscard]] static constexpr replica_id from_bytes(
+        std::span<const std::byte, 16> bytes) noexcept {
+        return {coterie::detail::load<std::uint64_t, std::endian::big>(bytes.data()),
+                coterie::detail::load<std::uint64_t, std::endian::big>(bytes.data() + 8)};
+    }
+
+    template <class Out>
+    constexpr void append_to(Out& out) const {
+        coterie::detail::append_decimal(out, id);
+        out.append(".");
+        coterie::detail::append_decimal(out, incarnation);
+    }
+
+    friend constexpr auto operator<=>(const replica_id&, const replica_id&) = default;
+};
+
+}
+
+template <>
+struct std::hash<coterie::causality::replica_id> {
+    static constexpr std::uint64_t wide(const coterie::causality::replica_id& r) noexcept {
+        return coterie::detail::mix64(r.id +
+                                      coterie::detail::mix64(r.incarnation + 0x9E3779B97F4A7C15U));
+    }
+    constexpr std::size_t operator()(const coterie::causality::replica_id& r) const noexcept {
+        return static_cast<std::size_t>(wide(r));
+    }
+};
+
+// <coterie/causality/dot.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
+
+template <replica_name Replica = replica_id>
+struct dot {
+    Replica replica{};
+    std::uint64_t counter = 0;
+
+    template <class Out>
+    constexpr void append_to(Out& out) const
+        requires text_form<Replica>
+    {
+        with_text(replica, [&out](auto text) { out.append(text); });
+        out.append(":");
+        coterie::detail::append_decimal(out, counter);
+    }
+
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] friend auto operator<=>(const dot&, const dot&) = default;
+    friend bool operator==(const dot&, const dot&) = default;
+};
+
+}
+
+template <class Replica>
+struct std::hash<coterie::causality::dot<Replica>> {
+    constexpr std::size_t operator()(const coterie::causality::dot<Replica>& d) const noexcept {
+        return static_cast<std::size_t>(coterie::detail::mix64(std::hash<Replica>()(d.replica) +
+                                                               coterie::detail::mix64(d.counter)));
+    }
+};
+
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::dot<Replica>> {
+    static void write(can_print<Replica> auto& out, const causality::dot<Replica>& x) {
+        out(x.replica, ":", x.counter);
+    }
+};
+#include <initializer_list>
+
+// <coterie/causality/detail/counters_x86.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
+
+struct counters_order {
+    bool any_less = false;
+    bool any_greater = false;
+};
+
+constexpr counters_order compare_some(const std::uint64_t* a, const std::uint64_t* b,
+                                      std::size_t begin, std::size_t end) noexcept {
+    std::uint64_t less = 0, greater = 0;
+    for (std::size_t i = begin; i < end; ++i) {
+        less |= a[i] < b[i] ? 1U : 0U;
+        greater |= a[i] > b[i] ? 1U : 0U;
+    }
+    return {less != 0, greater != 0};
+}
+
+constexpr void raise_some(std::uint64_t* mine, const std::uint64_t* theirs, std::size_t begin,
+                          std::size_t end) noexcept {
+    for (std::size_t i = begin; i < end; ++i) mine[i] = mine[i] < theirs[i] ? theirs[i] : mine[i];
+}
+
+inline constexpr std::size_t counters_at_once = 32;
+
+#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
+
+namespace x86 {
+
+enum class level : std::uint8_t {
+    none,
+    avx2,
+    avx512,
+};
+
+[[nodiscard]] inline level best_level() noexcept {
+    if (__builtin_cpu_supports("avx512vl")) return level::avx512;
+    return __builtin_cpu_supports("avx2") ? level::avx2 : level::none;
+}
+
+using u64x4 [[gnu::vector_size(32), gnu::aligned(8), gnu::may_alias]] = std::uint64_t;
+inline constexpr std::size_t lanes = 4;
+
+#define COTERIE_DETAIL_AVX2_PART [[gnu::target("avx2"), gnu::always_inline]] inline
+
+COTERIE_DETAIL_AVX2_PART bool any(const u64x4& x) noexcept {
+    bool is_any;
+    __asm__("vptest {%1, %1|%1, %1}\n\tsetne %0" : "=q"(is_any) : "x"(x) : "cc");
+    return is_any;
+}
+
+COTERIE_DETAIL_AVX2_PART counters_order compare_part(const std::uint64_t* a, const std::uint64_t* b,
+                                                     std::size_t size) noexcept {
+    counters_order order;
+    std::size_t i = 0;
+    while (i + lanes <= size && !(order.any_less && order.any_greater)) {
+        u64x4 less{}, greater{};
+        const std::size_t end = size - i < counters_at_once ? size : i + counters_at_once;
+        for (; i + lanes <= end; i += lanes) {
+            const u64x4 x = *reinterpret_cast<const u64x4*>(a + i);
+            const u64x4 y = *reinterpret_cast<const u64x4*>(b + i);
+            const u64x4 larger = x < y ? y : x;
+            less |= larger ^ x;
+            greater |= larger ^ y;
+        }
+        order.any_less = order.any_less || any(less);
+        order.any_greater = order.any_greater || any(greater);
+    }
+    const counters_order rest = compare_some(a, b, i, size);
+    return {order.any_less || rest.any_less, order.any_greater || rest.any_greater};
+}
+
+COTERIE_DETAIL_AVX2_PART void raise_part(std::uint64_t* mine, const std::uint64_t* theirs,
+                                         std::size_t size) noexcept {
+    std::size_t i = 0;
+    for (; i + lanes <= size; i += lanes) {
+        const u64x4 x = *reinterpret_cast<const u64x4*>(mine + i);
+        const u64x4 y = *reinterpret_cast<const u64x4*>(theirs + i);
+        *reinterpret_cast<u64x4*>(mine + i) = x < y ? y : x;
+    }
+    raise_some(mine, theirs, i, size);
+}
+
+#undef COTERIE_DETAIL_AVX2_PART
+
+[[gnu::target("avx2")]] inline counters_order compare_avx2(const std::uint64_t* a,
+                                                           const std::uint64_t* b,
+                                                           std::size_t size) noexcept {
+    return compare_part(a, b, size);
+}
+[[gnu::target("avx2,avx512f,avx512vl")]] inline counters_order compare_avx512(
+    const std::uint64_t* a, const std::uint64_t* b, std::size_t size) noexcept {
+    return compare_part(a, b, size);
+}
+[[gnu::target("avx2")]] inline void raise_avx2(std::uint64_t* mine, const std::uint64_t* theirs,
+                                               std::size_t size) noexcept {
+    raise_part(mine, theirs, size);
+}
+[[gnu::target("avx2,avx512f,avx512vl")]] inline void raise_avx512(std::uint64_t* mine,
+                                                                  const std::uint64_t* theirs,
+                                                                  std::size_t size) noexcept {
+    raise_part(mine, theirs, size);
+}
+
+}
+
+#endif
+
+inline counters_order compare_counters(const std::uint64_t* a, const std::uint64_t* b,
+                                       std::size_t size) noexcept {
+#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
+    switch (size < x86::lanes ? x86::level::none : x86::best_level()) {
+        case x86::level::avx512: return x86::compare_avx512(a, b, size);
+        case x86::level::avx2: return x86::compare_avx2(a, b, size);
+        case x86::level::none: break;
+    }
+#endif
+    counters_order order;
+    for (std::size_t i = 0; i < size && !(order.any_less && order.any_greater);
+         i += counters_at_once) {
+        const std::size_t end = size - i < counters_at_once ? size : i + counters_at_once;
+        const counters_order some = compare_some(a, b, i, end);
+        order.any_less = order.any_less || some.any_less;
+        order.any_greater = order.any_greater || some.any_greater;
+    }
+    return order;
+}
+
+inline void raise_counters(std::uint64_t* mine, const std::uint64_t* theirs,
+                           std::size_t size) noexcept {
+#if defined(__GNUC__) && defined(__x86_64__) && !defined(_WIN32)
+    switch (size < x86::lanes ? x86::level::none : x86::best_level()) {
+        case x86::level::avx512: return x86::raise_avx512(mine, theirs, size);
+        case x86::level::avx2: return x86::raise_avx2(mine, theirs, size);
+        case x86::level::none: break;
+    }
+#endif
+    raise_some(mine, theirs, 0, size);
+}
 
 }
 
@@ -3995,6 +4055,10 @@ struct coterie::codec<coterie::causality::version_vector<Replica>> {
     }
 };
 
+template <class... T>
+struct coterie::detail::printer<coterie::causality::version_vector<T...>>
+    : printed_as<printed_shape::map> {};
+
 // <coterie/causality/causal_context.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -4319,6 +4383,24 @@ struct coterie::codec<coterie::causality::causal_context<Replica>> {
     }
 };
 
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::dot_range<Replica>> {
+    static void write(can_print<Replica> auto& out, const causality::dot_range<Replica>& x) {
+        out(x.replica, ":", x.first);
+        if (x.last != x.first) out("-", x.last);
+    }
+};
+
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::causal_context<Replica>> {
+    static void write(can_print<Replica> auto& out, const causality::causal_context<Replica>& x) {
+        out("{");
+        const char* separator = "";
+        x.for_each_range([&](const auto& range) { out(std::exchange(separator, ", "), range); });
+        out("}");
+    }
+};
+
 // <coterie/causality/clock_error.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -4424,8 +4506,13 @@ template <class T>
 
 template <class T>
 [[nodiscard]] constexpr bool is_same_value(const T& a, const std::type_identity_t<T>& b) {
-    if (a == b) return true;
-    return detail::has_nan(a) && detail::has_nan(b) && detail::compare_with_nan(a, b) == 0;
+
+    if constexpr (never_nan<T>) {
+        return a == b;
+    } else {
+        if (a == b) return true;
+        return detail::has_nan(a) && detail::has_nan(b) && detail::compare_with_nan(a, b) == 0;
+    }
 }
 
 template <class T>
@@ -4637,6 +4724,15 @@ struct coterie::codec<coterie::causality::dotted_version_vector_set<Value, Repli
             x.servers_.push_back({std::move(replica), counter, std::move(values)});
         }
         return r.result(std::move(x));
+    }
+};
+
+template <class Value, class Replica>
+struct coterie::detail::printer<coterie::causality::dotted_version_vector_set<Value, Replica>> {
+    template <class Writer>
+        requires can_print<Writer, std::vector<Value>> && can_print<Writer, Replica>
+    static void write(Writer& out, const causality::dotted_version_vector_set<Value, Replica>& x) {
+        out(x.values(), " at ", x.context());
     }
 };
 
@@ -5423,6 +5519,14 @@ struct coterie::codec<coterie::causality::lamport_timestamp<Replica>> {
     }
 };
 
+template <class Replica>
+struct coterie::detail::printer<coterie::causality::lamport_timestamp<Replica>> {
+    static void write(can_print<Replica> auto& out,
+                      const causality::lamport_timestamp<Replica>& x) {
+        out(x.time, "@", x.replica);
+    }
+};
+
 // <coterie/causality/lamport_clock.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -5530,6 +5634,11 @@ inline expected<std::uint64_t, clock_errc> detail::basic_atomic_lamport_clock<Sh
 }
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::causality::lamport_clock> {
+    static void write(auto& out, const causality::lamport_clock& x) { out(x.time()); }
+};
 
 // <coterie/causality/retired_replicas.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -5734,6 +5843,10 @@ struct coterie::codec<coterie::causality::vector_clock<Replica>> {
         return clock(std::move(*events));
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::causality::vector_clock<T...>>
+    : printed_as<printed_shape::map> {};
 
 // <coterie/core/callback.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -7809,6 +7922,21 @@ COTERIE_DETAIL_CONSTEXPR void append_value(std::string& out, std::string_view te
     }
 }
 
+constexpr std::string_view take_field_name(std::string_view& names) noexcept {
+    const std::string_view name = names.substr(0, names.find(','));
+    const std::size_t next = names.find_first_not_of(", ", name.size());
+    names.remove_prefix(std::min(next, names.size()));
+    return name;
+}
+
+template <status_value... T>
+constexpr void append_fields(std::string& out, std::string_view names, const T&... values) {
+    (coterie::append_field(out, take_field_name(names), values), ...);
+}
+
+#define COTERIE_DETAIL_APPEND_FIELDS(out, ...) \
+    ::coterie::detail::append_fields(out, #__VA_ARGS__, __VA_ARGS__)
+
 }
 
 template <status_value T>
@@ -8660,22 +8788,30 @@ struct anti_entropy_status {
 };
 
 inline void anti_entropy_status::append_to(std::string& out) const {
-    append_field(out, "peers", peers);
-    append_field(out, "peers_behind", peers_behind);
-    append_field(out, "buffered", buffered);
-    append_field(out, "early", early);
-    append_field(out, "deltas_sent", deltas_sent);
-    append_field(out, "states_sent", states_sent);
-    append_field(out, "questions_sent", questions_sent);
-    append_field(out, "refused_unknown_peer", refused_unknown_peer);
-    append_field(out, "refused_never_sent", refused_never_sent);
-    append_field(out, "refused_ends_too_early", refused_ends_too_early);
-    append_field(out, "refused_reused_dot", refused_reused_dot);
+    COTERIE_DETAIL_APPEND_FIELDS(out, peers, peers_behind, buffered, early, deltas_sent,
+                                 states_sent, questions_sent, refused_unknown_peer,
+                                 refused_never_sent, refused_ends_too_early, refused_reused_dot);
     if (parts_sent != 0) append_field(out, "parts_sent", parts_sent);
     if (refused_parts != 0) append_field(out, "refused_parts", refused_parts);
     if (peers_refusing != 0) append_field(out, "peers_refusing", peers_refusing);
     if (refused_other_type != 0) append_field(out, "refused_other_type", refused_other_type);
 }
+
+}
+
+// <coterie/core/detail/counted_scope.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+class counted_scope {
+public:
+    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
+    counted_scope(const counted_scope&) = delete;
+    counted_scope& operator=(const counted_scope&) = delete;
+    ~counted_scope() { --*count_; }
+
+private:
+    int* count_;
+};
 
 }
 
@@ -9572,8 +9708,7 @@ public:
     expected<void, crdt_errc> update(steady_time now, F&& f) {
         if (updates_ > 0) return unexpected(crdt_errc::update_in_progress);
         exchange_.make_room();
-        ++updates_;
-        const coterie::detail::scope_exit updated([this] { --updates_; });
+        const coterie::detail::counted_scope updating(updates_);
         detail::transaction<State> work(exchange_.state());
         auto delta = detail::apply_change(work, exchange_.state(), f);
         if (!delta.has_value()) return unexpected(delta.error());
@@ -10345,6 +10480,110 @@ struct coterie::codec<coterie::crdt::detail::quota_move<Replica>> {
     }
 };
 
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::bounded_counter<T...>>
+    : printed_as<printed_shape::crdt_value> {};
+
+// <coterie/crdt/detail/decoded_memory.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <class T>
+concept scalar_or_string =
+    (std::is_trivially_copyable_v<T> && sizeof(T) <= 16) || std::is_same_v<T, std::string>;
+
+struct memory_rates {
+    std::uint64_t per_row = 0;
+    std::uint64_t per_byte = 1;
+    bool is_known = true;
+
+    friend memory_rates operator+(const memory_rates& a, const memory_rates& b) {
+        return {a.per_row + b.per_row, std::max(a.per_byte, b.per_byte), a.is_known && b.is_known};
+    }
+};
+
+template <class T>
+struct heap_of {
+    static memory_rates rates() { return {.is_known = scalar_or_string<T>}; }
+};
+template <class T>
+struct heap_of<std::optional<T>> : heap_of<T> {};
+template <scalar_or_string T>
+struct heap_of<std::vector<T>> {
+
+    static memory_rates rates() { return {.per_byte = 3 * sizeof(T) + 1}; }
+};
+
+template <class Struct, class... Field>
+struct heap_of_fields {
+    static memory_rates rates() {
+        const memory_rates omitted{
+            .per_row = coterie::detail::fields_codec<Struct>::default_memory(sizeof...(Field))};
+        return (omitted + ... + heap_of<Field>::rates());
+    }
+};
+template <class Struct>
+struct deduce_fields {
+    template <class... Field>
+    heap_of_fields<Struct, Field...> operator()(const Field&...  ) const {
+        return {};
+    }
+};
+template <is_encoded_by<coterie::detail::fields_codec> T>
+struct heap_of<T> : decltype(std::declval<const T&>().coterie_fields()(deduce_fields<T>())){};
+
+template <class... Part>
+memory_rates rates_of_row() {
+    constexpr std::uint64_t overhead = 1024;
+    const memory_rates row{.per_row = overhead + 8 * (sizeof(Part) + ...)};
+    return (row + ... + heap_of<Part>::rates());
+}
+
+template <class Value, wire_type... Types>
+concept is_one_of = ((Value::type_on_wire == Types) || ...);
+
+template <class Value>
+concept has_row_per_dot =
+    is_one_of<Value, wire_type::or_set, wire_type::rw_set, wire_type::mv_register,
+              wire_type::lww_register, wire_type::or_map>;
+
+template <class Value>
+struct rows_of {
+    static memory_rates rates() { return {.is_known = false}; }
+};
+template <template <class...> class Crdt, class... T>
+    requires has_row_per_dot<Crdt<T...>> ||
+             is_one_of<Crdt<T...>, wire_type::g_set, wire_type::lww_map>
+struct rows_of<Crdt<T...>> {
+    static memory_rates rates() { return rates_of_row<T...>(); }
+};
+template <template <class...> class Map, class Key, has_row_per_dot Value, class Replica>
+    requires is_one_of<Map<Key, Value, Replica>, wire_type::or_map>
+struct rows_of<Map<Key, Value, Replica>> {
+    static memory_rates rates() { return rates_of_row<Key, Replica>() + rows_of<Value>::rates(); }
+};
+
+template <class Value>
+std::optional<std::uint64_t> most_decoded_memory(const Value& value, std::size_t bytes) {
+    const memory_rates rates = rows_of<Value>::rates();
+    if (!rates.is_known) return std::nullopt;
+    std::uint64_t rows = 1;
+    if constexpr (requires { live_dot_count(value); }) {
+
+        rows = live_dot_count(value) + value.context().range_count();
+    } else if constexpr (requires {
+                             { value.rows() } -> std::same_as<std::size_t>;
+                         }) {
+        rows = value.rows();
+    } else if constexpr (requires {
+                             { value.size() } -> std::same_as<std::size_t>;
+                         }) {
+        rows = value.size();
+    }
+    return rows * rates.per_row + bytes * rates.per_byte;
+}
+
+}
+
 // <coterie/crdt/envelope.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
@@ -10434,6 +10673,10 @@ constexpr decode_limits limits_for_input(std::size_t size) noexcept {
                                           memory > least ? memory : least);
 }
 
+constexpr std::size_t memory_without_padding(std::size_t size) noexcept {
+    return limits_for_input(size).max_memory / 2;
+}
+
 template <class L>
 expected<L, decode_error> read_envelope(reader& r) {
     for (const std::byte wanted : envelope_magic) {
@@ -10471,8 +10714,7 @@ expected<void, decode_error> make_openable(std::vector<std::byte>& bytes, const 
     reader r(sealed, coterie::detail::stored_limits());
     if (!read_envelope<L>(r).has_value()) return unexpected(r.error());
     const std::size_t memory = r.limits().max_memory - coterie::detail::wire_access::memory_left(r);
-
-    if (memory > limits_for_input(bytes.size()).max_memory / 2)
+    if (memory > memory_without_padding(bytes.size()))
         bytes = seal_with_signature(value, memory / (memory_per_byte / 2) + 1 - bytes.size());
     return {};
 }
@@ -10483,6 +10725,9 @@ template <sealable L>
 std::vector<std::byte> seal(const L& value) {
     std::vector<std::byte> bytes = detail::seal_with_signature(value);
     if constexpr (!detail::is_flat<L>) {
+        const auto bound = detail::most_decoded_memory(value, bytes.size());
+        if (bound.has_value() && *bound <= detail::memory_without_padding(bytes.size()))
+            return bytes;
         const auto read_back = detail::make_openable(bytes, value);
         const bool is_too_deep_to_open =
             !read_back.has_value() && read_back.error().code == decode_errc::limit_exceeded;
@@ -10879,6 +11124,14 @@ struct codec<Register> {
 };
 
 }
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::max_register<T...>>
+    : printed_as<printed_shape::crdt_value> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::min_register<T...>>
+    : printed_as<printed_shape::crdt_value> {};
 
 // <coterie/core/detail/constant_default.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -11410,6 +11663,12 @@ struct fields_codec {
         return r.result(std::move(x));
     }
 
+    static std::size_t default_memory(std::size_t field_count) {
+        std::size_t sum = 0;
+        for (const field_default& field : std::span(defaults(), field_count)) sum += field.memory();
+        return sum;
+    }
+
 private:
 
     static const field_default* defaults() {
@@ -11774,7 +12033,7 @@ public:
 
     bool insert(Row&& x) {
         if (empty()) {
-            first_.push_back(std::move(x));
+            append(std::move(x));
             return true;
         }
         const place at = place_of(KeyOf()(x));
@@ -11784,6 +12043,7 @@ public:
     }
 
     void append(Row&& x) {
+        first_.reserve(1);
         if (!more_.has_value() && first_.size() < most_appended)
             return first_.push_back(std::move(x));
         tail& rest = more();
@@ -11812,17 +12072,17 @@ public:
     std::optional<Row> take(const Key& key) {
         const place at = place_of(key);
         if (!is_at(at, key)) return std::nullopt;
-        chunk& c = chunk_at(at.chunk);
-        std::optional<Row> taken(std::move(c[at.row]));
-        c.erase(c.begin() + static_cast<std::ptrdiff_t>(at.row));
-        if (more_.has_value()) more_.edit().size -= 1;
-        if (c.empty()) release(at.chunk);
+        std::optional<Row> taken(std::move(chunk_at(at.chunk)[at.row]));
+        erase_at(at);
         return taken;
     }
 
     template <class Key>
     bool erase(const Key& key) {
-        return take(key).has_value();
+        const place at = place_of(key);
+        if (!is_at(at, key)) return false;
+        erase_at(at);
+        return true;
     }
 
     template <class Predicate>
@@ -11883,7 +12143,7 @@ public:
 
     [[nodiscard]] sorted_rows share() const {
         sorted_rows same;
-        same.first_ = chunk(first_);
+        same.first_ = first_;
         if (more_.has_value()) same.more_ = more_.share();
         return same;
     }
@@ -11910,8 +12170,8 @@ public:
 
 private:
 
-    using chunk =
-        std::conditional_t<is_boxed<Row>, coterie::detail::small_vector<Row, 1>, std::vector<Row>>;
+    using chunk = coterie::detail::small_vector<Row, is_boxed<Row> ? 1 : 0>;
+    using chunk_list = coterie::detail::small_vector<chunk, 0>;
     static constexpr std::size_t most_in_chunk = 128;
 
     static constexpr std::size_t most_appended = most_in_chunk / 4 * 3;
@@ -11922,7 +12182,7 @@ private:
     };
 
     struct tail {
-        std::vector<chunk> chunks;
+        chunk_list chunks;
         std::size_t size;
     };
 
@@ -11971,16 +12231,23 @@ private:
 
     void insert_at(const place& at, Row&& x) {
         chunk& c = chunk_at(at.chunk);
-        c.insert(c.begin() + static_cast<std::ptrdiff_t>(at.row), std::move(x));
+        c.insert(c.begin() + at.row, std::move(x));
         if (more_.has_value()) more_.edit().size += 1;
         if (c.size() <= most_in_chunk) return;
-        std::vector<chunk>& after = more().chunks;
-        const auto middle = c.begin() + static_cast<std::ptrdiff_t>(c.size() / 2);
+        chunk_list& after = more().chunks;
+        const auto middle = c.begin() + c.size() / 2;
         chunk upper;
         upper.reserve(c.size() - c.size() / 2);
         for (auto row = middle; row != c.end(); ++row) upper.push_back(std::move(*row));
         c.erase(middle, c.end());
-        after.insert(after.begin() + static_cast<std::ptrdiff_t>(at.chunk), std::move(upper));
+        after.insert(after.begin() + at.chunk, std::move(upper));
+    }
+
+    void erase_at(const place& at) {
+        chunk& c = chunk_at(at.chunk);
+        c.erase(c.begin() + at.row);
+        if (more_.has_value()) more_.edit().size -= 1;
+        if (c.empty()) release(at.chunk);
     }
 
     void release(std::size_t i) {
@@ -11989,10 +12256,10 @@ private:
                 more_ = {};
                 return;
             }
-            first_ = std::move(more().chunks.front());
+            first_ = std::move(more().chunks[0]);
             i = 1;
         }
-        more().chunks.erase(more().chunks.begin() + static_cast<std::ptrdiff_t>(i) - 1);
+        more().chunks.erase(more().chunks.begin() + i - 1);
     }
 
     template <class Same>
@@ -12073,43 +12340,12 @@ using causality::dot;
 using causality::dot_range;
 using causality::replica_name;
 
-template <replica_name Replica>
-class dot_function {
-public:
-    dot_function() = default;
-    template <class F>
-    explicit dot_function(const F& f) noexcept
-        : f_(&f),
-          call_([](const void* g, const dot<Replica>& d) { (*static_cast<const F*>(g))(d); }) {}
-
-    void operator()(const dot<Replica>& d) const {
-        if (call_ != nullptr) call_(f_, d);
-    }
-
-private:
-    const void* f_ = nullptr;
-    void (*call_)(const void*, const dot<Replica>&) = nullptr;
+struct ignore_dot {
+    void operator()(const auto&  ) const noexcept {}
 };
 
 template <class Store>
 concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
-
-template <class Rows, class From, replica_name Replica>
-void collect_rows(const Rows& rows, From&& from, const causal_context<Replica>& events,
-                  std::vector<dot<Replica>>& dots) {
-    if (events.range_count() > rows.size()) {
-        for (const auto& x : rows) {
-            if (events.contains(x.at)) dots.push_back(x.at);
-        }
-        return;
-    }
-    events.for_each_range([&](const dot_range<Replica>& r) {
-        for (auto x = from(dot<Replica>{r.replica, r.first});
-             x != rows.end() && x->at.replica == r.replica && x->at.counter <= r.last; ++x) {
-            dots.push_back(x->at);
-        }
-    });
-}
 
 template <class Row, class KeyOf>
 class few_rows : public coterie::detail::small_vector<Row, 1> {
@@ -12211,6 +12447,15 @@ public:
         entries_.insert(entry{d, std::move(value)});
     }
 
+    void replace(const dot_values& old, const dot<Replica>& d, held<V>&& value) {
+        if (old.entries_.size() == entries_.size()) {
+            entries_.clear();
+        } else {
+            for (const entry& e : old.entries_) entries_.erase(e.at);
+        }
+        entries_.insert(entry{d, std::move(value)});
+    }
+
     void clear() noexcept { entries_.clear(); }
 
     void merge(const causal_context<Replica>& mine, const dot_values& other,
@@ -12244,13 +12489,22 @@ public:
 
     void collect_alive(const causal_context<Replica>& events,
                        std::vector<dot<Replica>>& alive) const {
-        collect_rows(
-            entries_, [this](const dot<Replica>& d) { return entries_.lower_bound(d); }, events,
-            alive);
+        if (events.range_count() > entries_.size()) {
+            for (const entry& e : entries_) {
+                if (events.contains(e.at)) alive.push_back(e.at);
+            }
+            return;
+        }
+        events.for_each_range([&](const dot_range<Replica>& r) {
+            for (auto e = entries_.lower_bound(dot<Replica>{r.replica, r.first});
+                 e != entries_.end() && e->at.replica == r.replica && e->at.counter <= r.last;
+                 ++e) {
+                alive.push_back(e->at);
+            }
+        });
     }
 
-    void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other,
-                     const dot_function<Replica>& f) {
+    void remove_lost(std::span<const dot<Replica>> seen, const dot_values& other, const auto& f) {
         if (seen.size() < entries_.size() / 16) {
             for (const dot<Replica>& d : seen) {
                 if (!other.is_alive(d) && entries_.erase(d)) f(d);
@@ -12483,7 +12737,7 @@ private:
             if (store().finds_events() && is_small(other, theirs)) {
                 const auto seen = alive_in(theirs);
                 Store news = other.since(mine);
-                store().remove_lost(seen, other, {});
+                store().remove_lost(seen, other, ignore_dot());
                 store().absorb(std::move(news));
                 return;
             }
@@ -12702,8 +12956,8 @@ public:
     ~causal_value() = default;
 
     void merge(const Derived& other) {
-        if (&other.state_ == &state_) return;
-        if (loan_.is_lent()) return merge_lent(other);
+        if (&other.state_ == &state_ || loan_.refuses_change()) return;
+        if (const auto* const log = loan_.log()) return (this->*log->merge)(other);
         COTERIE_ASSERT(!other.is_away());
         state_.merge(other.state_);
     }
@@ -12757,7 +13011,13 @@ protected:
     friend struct causal_access;
 
     using state_type = causal_state<Store, Replica>;
-    using log_type = undo_log<Store, Replica>;
+
+    struct log_type : undo_log<Store, Replica> {
+        explicit log_type(const Replica* updater) noexcept
+            : undo_log<Store, Replica>(updater), merge(&causal_value::merge_lent) {}
+
+        void (causal_value::*merge)(const Derived&);
+    };
 
     [[nodiscard]] const state_type& whole() const noexcept {
         loan_.note_read_of_whole();
@@ -12870,7 +13130,6 @@ private:
     }
 
     void merge_lent(const Derived& other) {
-        if (loan_.refuses_change()) return;
         auto* const log = loan_.log();
         if (other.is_away()) return log->refuse(crdt_errc::update_in_progress);
         const Store& rows = other.state_.store();
@@ -12996,6 +13255,11 @@ concept causal = requires(V& v) {
 };
 
 template <causal Value>
+[[nodiscard]] std::size_t live_dot_count(const Value& value) noexcept {
+    return causal_access::state(value).store().rows_up_to(static_cast<std::size_t>(-1));
+}
+
+template <causal Value>
 void encode_causal(writer& w, const Value& value) {
     const auto& state = causal_access::whole(value);
     encode_to(w, state.context);
@@ -13111,6 +13375,14 @@ protected:
 }
 
 }
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::ew_flag<T...>>
+    : printed_as<printed_shape::crdt_flag> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::dw_flag<T...>>
+    : printed_as<printed_shape::crdt_flag> {};
 
 // <coterie/crdt/g_counter.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -13236,6 +13508,10 @@ struct coterie::codec<coterie::crdt::g_counter<Replica>> {
         return c;
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::g_counter<T...>>
+    : printed_as<printed_shape::crdt_value> {};
 
 // <coterie/crdt/detail/layered_set.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -13587,6 +13863,14 @@ struct coterie::codec<coterie::crdt::two_phase_set<T>> {
     }
 };
 
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::g_set<T...>>
+    : printed_as_range<printed_shape::crdt_set> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::two_phase_set<T...>>
+    : printed_as<printed_shape::crdt_set> {};
+
 // <coterie/core/detail/content_count.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
@@ -13675,11 +13959,11 @@ public:
     };
 
     lww_map assign(const Replica& r, Timestamp timestamp, Key key, Value v) {
-        return write({std::move(key), std::move(timestamp), r, std::move(v)});
+        return write(row{std::move(key), std::move(timestamp), r, std::move(v)});
     }
 
     lww_map remove(const Replica& r, Timestamp timestamp, Key key) {
-        return write({std::move(key), std::move(timestamp), r, std::nullopt});
+        return write(row{std::move(key), std::move(timestamp), r, std::nullopt});
     }
 
     [[nodiscard]] Timestamp next_timestamp(const Key& key, Timestamp now) const
@@ -13809,17 +14093,32 @@ private:
         return theirs == nullptr || is_before(detail::value_in(*theirs), detail::value_in(x));
     }
 
-    void put(held_row x) {
+    template <class Row>
+    void put(Row&& x) {
         const std::size_t count = count_of(x);
         held_row* const before = rows_.find(key_of()(x));
         if (!is_news(x, before)) return;
         if (before == nullptr) {
-            rows_.insert(std::move(x));
+            rows_.insert(held_row(std::forward<Row>(x)));
         } else {
-            alive_ -= count_of(*before);
-            *before = std::move(x);
+            const std::size_t replaced = count_of(*before);
+            overwrite(*before, std::forward<Row>(x));
+            alive_ -= replaced;
         }
         alive_ += count;
+    }
+
+    static void overwrite(held_row& before, held_row&& x) noexcept { before = std::move(x); }
+    static void overwrite(held_row& before, const held_row& x) {
+        if constexpr (std::same_as<Key, std::string> && std::same_as<held_row, row>) {
+
+            row copy{{}, x.timestamp, x.writer, x.value};
+            before.timestamp = std::move(copy.timestamp);
+            before.writer = std::move(copy.writer);
+            before.value = std::move(copy.value);
+        } else {
+            before = held_row(x);
+        }
     }
 
     void keep_replaced(const lww_map& delta, detail::journal<lww_map>& done) const {
@@ -13842,11 +14141,11 @@ private:
         }
     }
 
-    lww_map write(row x) {
+    lww_map write(held_row&& x) {
         lww_map delta;
-        delta.put(x);
-        this->record_merge(delta);
-        put(std::move(x));
+        delta.alive_ += count_of(x);
+        delta.rows_.append(std::move(x));
+        merge(delta);
         return delta;
     }
 
@@ -13858,6 +14157,10 @@ template <sorted_key Key, register_value Value, std::totally_ordered Timestamp,
           causality::replica_name Replica>
 void lww_map<Key, Value, Timestamp, Replica>::merge(const lww_map& other) {
     if (&other == this) return;
+    if (other.rows() == 1) {
+        this->record_merge(other);
+        return put(other.rows_.front());
+    }
 
     lww_map news = other.delta_since(*this);
     this->record(news);
@@ -13904,6 +14207,10 @@ struct coterie::codec<coterie::crdt::lww_map<Key, Value, Timestamp, Replica>> {
         return r.result(std::move(m));
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::lww_map<T...>>
+    : printed_as<printed_shape::crdt_map> {};
 
 // <coterie/crdt/lww_register.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -14019,6 +14326,10 @@ struct coterie::codec<coterie::crdt::lww_register<T, Timestamp, Replica>> {
     }
 };
 
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::lww_register<T...>>
+    : printed_as<printed_shape::crdt_value> {};
+
 // <coterie/crdt/mv_register.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
@@ -14066,6 +14377,10 @@ public:
 };
 
 }
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::mv_register<T...>>
+    : printed_as<printed_shape::crdt_values> {};
 
 // <coterie/crdt/pn_counter.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -14184,6 +14499,10 @@ struct coterie::codec<coterie::crdt::pn_counter<Replica>> {
         return r.result(std::move(c));
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::pn_counter<T...>>
+    : printed_as<printed_shape::crdt_value> {};
 
 // <coterie/crdt/detail/count_shares.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
@@ -14500,1065 +14819,6 @@ struct coterie::codec<coterie::crdt::detail::found_value<Value>> : codec<std::op
         return r.result(crdt::detail::found_value<Value>(r.value<std::optional<Value>>()));
     }
 };
-
-// <coterie/crdt/detail/keyed_stores.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
-
-template <replica_name Replica>
-struct dot_under_key {
-    dot<Replica> at;
-    const void* under;
-};
-
-template <replica_name Replica>
-void sort_by_key(std::vector<dot_under_key<Replica>>& dots,
-                 bool (*is_before)(const void*, const void*)) {
-    std::sort(dots.begin(), dots.end(), [is_before](const auto& a, const auto& b) {
-        return is_before == nullptr || a.under == b.under ? a.at < b.at
-                                                          : is_before(a.under, b.under);
-    });
-}
-
-template <replica_name Replica>
-[[nodiscard]] bool is_any_twice(std::vector<dot<Replica>> dots) {
-
-    if constexpr (std::is_trivially_copyable_v<Replica>) {
-        std::sort(dots.begin(), dots.end());
-    } else {
-        std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
-            return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
-        });
-    }
-    return std::adjacent_find(dots.begin(), dots.end()) != dots.end();
-}
-
-template <replica_name Replica>
-class dot_index {
-public:
-    dot_index() = default;
-    dot_index(const dot_index&) noexcept {}
-    dot_index(dot_index&&) noexcept = default;
-    dot_index& operator=(const dot_index& other) noexcept {
-        if (this != &other) forget();
-        return *this;
-    }
-    dot_index& operator=(dot_index&&) noexcept = default;
-    ~dot_index() = default;
-
-    [[nodiscard]] bool is_built() const noexcept { return !events_.empty(); }
-    void forget() noexcept { events_.clear(); }
-
-    void build(std::vector<dot_under_key<Replica>> all) {
-        sort_by_key(all, nullptr);
-
-        decltype(events_) whole;
-        for (auto& x : all) whole.append(std::move(x));
-        events_ = std::move(whole);
-    }
-
-    [[nodiscard]] const void* find(const dot<Replica>& d) const {
-        const dot_under_key<Replica>* const x = events_.find(d);
-        return x == nullptr ? nullptr : x->under;
-    }
-    void insert(const dot<Replica>& d, const void* under) { events_.insert({d, under}); }
-    void erase(const dot<Replica>& d) { events_.erase(d); }
-
-    void erase(const causal_context<Replica>& events, const void* under) {
-        std::vector<dot<Replica>> out;
-        collect(events, out);
-        for (const dot<Replica>& d : out) {
-            if (find(d) == under) erase(d);
-        }
-    }
-    void collect(const causal_context<Replica>& events, std::vector<dot<Replica>>& alive) const {
-        collect_rows(
-            events_, [this](const dot<Replica>& d) { return events_.lower_bound(d); }, events,
-            alive);
-    }
-
-    struct change {
-        explicit change(dot_index& i) noexcept : index(i) {}
-        change(const change&) = delete;
-        change& operator=(const change&) = delete;
-        ~change() {
-            if (!is_complete) index.forget();
-        }
-        dot_index& index;
-        bool is_complete = false;
-    };
-
-private:
-    struct dot_of {
-        const dot<Replica>& operator()(const dot_under_key<Replica>& x) const noexcept {
-            return x.at;
-        }
-    };
-
-    sorted_rows<dot_under_key<Replica>, dot_of> events_;
-};
-
-template <class Key, class Store, replica_name Replica>
-class keyed_stores {
-public:
-    static constexpr bool is_shared_by_maps = true;
-
-    using key_type = Key;
-    using inner_type = Store;
-    using entry = std::pair<held<Key>,
-                            std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
-    using row = boxed<entry>;
-
-    using place = entry*;
-
-    [[nodiscard]] static const Key& key_in(const entry& e) noexcept { return value_in(e.first); }
-    [[nodiscard]] static const Store& read(const entry& e) noexcept {
-        if constexpr (shared_by_maps<Store>) {
-            return e.second.read();
-        } else {
-            return e.second;
-        }
-    }
-
-    [[nodiscard]] static Store& edit(entry& e) {
-        if constexpr (shared_by_maps<Store>) {
-            return e.second.edit();
-        } else {
-            return e.second;
-        }
-    }
-
-    [[nodiscard]] const auto& entries() const noexcept { return entries_; }
-    [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
-
-    [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
-        if (entries_.size() >= most) return most;
-        std::size_t rows = 0;
-        for (auto e = entries_.begin(); e != entries_.end() && rows < most; ++e)
-            rows += read(**e).rows_up_to(most - rows);
-        return rows;
-    }
-
-    [[nodiscard]] std::size_t rows() const noexcept {
-        return rows_up_to(static_cast<std::size_t>(-1));
-    }
-
-    template <class F>
-    void for_each_dot(F&& f) const {
-        for (const row& e : entries_) read(*e).for_each_dot(f);
-    }
-
-    [[nodiscard, gnu::flatten]] const entry* find_entry(const Key& key) const {
-        const row* const e = entries_.find(key);
-        return e == nullptr ? nullptr : &**e;
-    }
-    [[nodiscard]] place find_entry(const Key& key) {
-        row* const e = entries_.find(key);
-        return e == nullptr ? nullptr : &**e;
-    }
-    [[nodiscard]] const Store* find(const Key& key) const {
-        const entry* const e = find_entry(key);
-        return e == nullptr ? nullptr : &read(*e);
-    }
-
-    template <class K>
-    [[nodiscard]] place place_for(K&& key) {
-        if (row* const e = entries_.find(value_in(key))) return &**e;
-        row added = make_row(std::forward<K>(key), Store());
-        entry* const at = &*added;
-        entries_.insert(std::move(added));
-        return at;
-    }
-
-    void settle(place at) {
-        if (read(*at).is_empty()) entries_.erase(key_in(*at));
-    }
-
-    void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
-        if (!index_.is_built()) return;
-        typename dot_index<Replica>::change change(index_);
-        index_.erase(events, at);
-        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, at); });
-        change.is_complete = true;
-    }
-
-    class new_place {
-    public:
-
-        new_place(keyed_stores& stores, const Key& key, place found = nullptr)
-            : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
-        new_place(const new_place&) = delete;
-        new_place& operator=(const new_place&) = delete;
-        ~new_place() { stores_->settle(at_); }
-
-        void prepare(const causal_context<Replica>& events, const Store& alive) {
-            stores_->prepare(at_, events, alive);
-        }
-        [[nodiscard]] Store& store() const { return edit(*at_); }
-        [[nodiscard]] place get() const noexcept { return at_; }
-
-    private:
-        keyed_stores* stores_;
-        place at_;
-    };
-
-    [[nodiscard]] std::optional<row> take(const Key& key) {
-        if constexpr (shared_by_maps<Store>) {
-            if (row* const e = entries_.find(key)) unshare(**e);
-        }
-        std::optional<row> taken = entries_.take(key);
-        if (index_.is_built() && taken.has_value()) {
-            read(**taken).for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
-        }
-        return taken;
-    }
-
-    void replace(keyed_stores&& more) {
-        index_.forget();
-        entries_.join(std::move(more.entries_),
-                      [](row& own, row&& x) { own->second = std::move(x->second); });
-    }
-
-    template <class S>
-    void add(held<Key> key, S&& store) {
-        index_.forget();
-        entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
-    }
-
-    [[nodiscard]] Store& start(const Key& key) {
-        row first = make_row(key, Store());
-        Store& store = edit(*first);
-        entries_.append(std::move(first));
-        return store;
-    }
-
-    void append(held<Key> key, Store store) {
-        index_.forget();
-        entries_.append(make_row(std::move(key), std::move(store)));
-    }
-
-    template <class From>
-    void add_taken(const From&  , std::optional<typename From::row>&& taken) {
-        if (!taken.has_value()) return;
-        add(std::move((*taken)->first), From::inner_type::all_of(std::move(From::edit(**taken))));
-    }
-
-    void unshare() {
-        if constexpr (shared_by_maps<Store>) entries_.for_each_mutable([](row& e) { unshare(*e); });
-    }
-
-    void clear() noexcept {
-        index_.forget();
-        entries_.clear();
-    }
-
-    void merge(const causal_context<Replica>& mine, const keyed_stores& other,
-               const causal_context<Replica>& theirs) {
-        index_.forget();
-        sorted_rows<row, key_of> news;
-        auto at = other.entries_.begin();
-        const auto add_next = [&] {
-            Store added = read(**at).since(mine);
-            if (!added.is_empty()) news.append(make_row((*at)->first, std::move(added)));
-            ++at;
-        };
-        {
-            const Store none;
-            bool may_have_empty = true;
-            const coterie::detail::scope_exit clean([&] {
-                if (may_have_empty) erase_empty();
-            });
-            bool is_any_empty = false;
-            entries_.for_each_mutable([&](row& e) {
-                const Store* beside = &none;
-                while (at != other.entries_.end()) {
-                    if (detail::is_same_value(key_in(**at), key_in(*e))) {
-                        beside = &read(**at++);
-                        break;
-                    }
-                    if (detail::is_less_value(key_in(*e), key_in(**at))) break;
-                    add_next();
-                }
-                edit(*e).merge(mine, *beside, theirs);
-                is_any_empty = is_any_empty || read(*e).is_empty();
-            });
-            may_have_empty = is_any_empty;
-        }
-        while (at != other.entries_.end()) add_next();
-        entries_.join(std::move(news));
-    }
-
-    bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
-        if (other.entries_.size() != 1) return false;
-
-        if (index_.is_built() && events.was_last_known()) return false;
-        const entry& theirs = *other.entries_.front();
-        const new_place own(*this, key_in(theirs));
-        typename dot_index<Replica>::change change(index_);
-        const bool is_merged = own.store().merge_delta(read(theirs), events);
-        if (is_merged && index_.is_built()) {
-            events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
-            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, own.get()); });
-        }
-        change.is_complete = true;
-        return is_merged;
-    }
-
-    void absorb(keyed_stores&& more) {
-        if (entries_.empty()) {
-            *this = std::move(more);
-            return;
-        }
-        more.index_.forget();
-        typename dot_index<Replica>::change change(index_);
-        more.entries_.for_each_mutable([&](row& e) {
-            row* const own = entries_.find(key_in(*e));
-            if (index_.is_built()) {
-                const entry* const under = own == nullptr ? &*e : &**own;
-                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, under); });
-            }
-            if (own != nullptr) edit(**own).absorb(std::move(edit(*e)));
-        });
-        entries_.join(std::move(more.entries_));
-        change.is_complete = true;
-    }
-
-    void prepare_to_find_events() {
-        if (!index_.is_built()) build(index_);
-    }
-
-    [[nodiscard]] bool finds_events() const noexcept { return index_.is_built(); }
-
-    void collect_alive(const causal_context<Replica>& events,
-                       std::vector<dot<Replica>>& alive) const {
-        if (index_.is_built()) {
-            index_.collect(events, alive);
-        } else {
-            for (const row& e : entries_) read(*e).collect_alive(events, alive);
-        }
-    }
-
-    void remove_lost(std::span<const dot<Replica>> seen, const keyed_stores& other,
-                     const dot_function<Replica>& f) {
-        const auto forget = [&](const dot<Replica>& d) {
-            index_.erase(d);
-            f(d);
-        };
-        for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
-            const Store none;
-            const Store* const beside = other.find(key_in(e));
-            edit(e).remove_lost(dots, beside == nullptr ? none : *beside,
-                                dot_function<Replica>(forget));
-            if (read(e).is_empty()) entries_.erase(key_in(e));
-        });
-    }
-
-    using taken_type = keyed_stores<Key, typename Store::taken_type, Replica>;
-
-    static taken_type all_of(keyed_stores&& store) {
-        store.unshare();
-        store.index_.forget();
-        if constexpr (std::same_as<taken_type, keyed_stores>) {
-            return std::move(store);
-        } else {
-            taken_type all;
-            store.entries_.for_each_mutable([&all](row& e) {
-                all.append(std::move(e->first), Store::all_of(std::move(edit(*e))));
-            });
-            store.clear();
-            return all;
-        }
-    }
-
-    void put_back(taken_type&& taken, const causal_context<Replica>& events) {
-        if (!events.empty()) remove_all(events);
-        taken.for_each_mutable([&](auto& e) {
-            entry* const at = place_for(std::move(e.first));
-            if (index_.is_built()) {
-                taken_type::read(e).for_each_dot([&](const dot<Replica>& d) {
-                    if (!events.contains(d)) index_.insert(d, at);
-                });
-            }
-            edit(*at).put_back(std::move(taken_type::edit(e)), events);
-            settle(at);
-        });
-        taken.clear();
-    }
-
-    [[nodiscard]] taken_type lost_to(const keyed_stores& other,
-                                     const causal_context<Replica>& theirs) const {
-        taken_type lost;
-        const Store none;
-        entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
-            auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
-            if (!rows.is_empty()) lost.append(e->first, std::move(rows));
-        });
-        return lost;
-    }
-
-    [[nodiscard]] taken_type lost_among(std::span<const dot<Replica>> seen,
-                                        const keyed_stores& other) {
-        taken_type lost;
-        for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
-            const Store none;
-            const Store* const beside = other.find(key_in(e));
-            auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
-            if (!rows.is_empty()) lost.add(e.first, std::move(rows));
-        });
-        return lost;
-    }
-
-    template <class F>
-    void for_each_mutable(F&& f) {
-        index_.forget();
-        entries_.for_each_mutable([&f](row& e) { f(*e); });
-    }
-
-    [[nodiscard]] keyed_stores since(const causal_context<Replica>& context) const {
-        keyed_stores rest;
-        for (const row& e : entries_) {
-            Store s = read(*e).since(context);
-            if (!s.is_empty()) rest.append(e->first, std::move(s));
-        }
-        return rest;
-    }
-
-    [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
-        keyed_stores rows;
-        const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
-            Store s = edit(e).select(some);
-            if (!s.is_empty()) rows.append(e.first, std::move(s));
-        };
-        if (entries_.size() <= 16) {
-            entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
-            return rows;
-        }
-        prepare_to_find_events();
-        std::vector<dot<Replica>> alive;
-        index_.collect(events, alive);
-        for_each_key_of(alive, [&](entry& e, std::span<const dot<Replica>> dots) {
-            causal_context<Replica> some;
-            for (const dot<Replica>& d : dots) some.insert(d);
-            add_rows(e, some);
-        });
-        return rows;
-    }
-
-    [[nodiscard]] bool keeps_all_of(const keyed_stores& other,
-                                    const causal_context<Replica>& mine) const {
-        const Store none;
-        return std::ranges::all_of(other.entries_, [&](const row& e) {
-            const Store* const own = find(key_in(*e));
-            return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
-        });
-    }
-
-    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other) const {
-        dot_index<Replica> built;
-        if (!index_.is_built()) build(built);
-        return find_conflict(other, index_.is_built() ? index_ : built);
-    }
-
-    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other,
-                                                            const dot_index<Replica>& all) const {
-        std::optional<dot<Replica>> found;
-        const Store none;
-        for (const row& e : other.entries_) {
-            const Store* const own = find(key_in(*e));
-            const Store& same = own == nullptr ? none : *own;
-            if constexpr (is_nested) {
-                found = same.find_conflict(read(*e), all);
-            } else {
-                found = same.find_conflict(read(*e));
-                read(*e).for_each_dot([&](const dot<Replica>& d) {
-                    if (!same.is_alive(d) && all.find(d) != nullptr) found = d;
-                });
-            }
-            if (found.has_value()) break;
-        }
-        return found;
-    }
-
-    [[nodiscard]] bool has_dot_twice() const {
-        std::vector<dot<Replica>> dots;
-        dots.reserve(rows());
-        for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
-        return is_any_twice(std::move(dots));
-    }
-
-    friend bool operator==(const keyed_stores& a, const keyed_stores& b) {
-        const auto is_same = [](const row& x, const row& y) {
-            return detail::is_same_value(key_in(*x), key_in(*y)) && x->second == y->second;
-        };
-        return a.entries_.size() == b.entries_.size() &&
-               std::equal(a.entries_.begin(), a.entries_.end(), b.entries_.begin(), is_same);
-    }
-
-    void encode(writer& w) const
-        requires encodable<Key>
-    {
-        w.varint(entries_.size());
-        for (const row& e : entries_) {
-            encode_to(w, key_in(*e));
-            read(*e).encode(w);
-        }
-    }
-
-    template <class... How>
-    static keyed_stores decode(reader& r, const causal_context<Replica>& context, const How&... how)
-        requires encodable<Key>
-    {
-        keyed_stores stores;
-        const std::size_t size = r.count();
-        constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
-        (void)r.count_memory(
-            size, sizeof(entry) + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
-        for (std::size_t i = 0; i < size && r.ok(); ++i) {
-            auto name = r.value<Key>();
-            row next = make_row(std::move(name), Store::decode(r, context, how...));
-            if (read(*next).is_empty() || !stores.entries_.append_decoded(std::move(next)))
-                r.fail(decode_errc::invalid_value);
-        }
-        return stores;
-    }
-
-private:
-    static constexpr bool is_nested = requires { typename Store::inner_type; };
-
-    struct key_of {
-        const Key& operator()(const row& x) const noexcept { return key_in(*x); }
-    };
-
-    template <class K, class S>
-    [[nodiscard]] static row make_row(K&& key, S&& store) {
-        return row(std::in_place, std::forward<K>(key), std::forward<S>(store));
-    }
-
-    static void unshare(entry& e) {
-        [[maybe_unused]] Store& store = edit(e);
-        if constexpr (is_nested) store.unshare();
-    }
-
-    void build(dot_index<Replica>& index) const {
-        std::vector<dot_under_key<Replica>> all;
-        for (const row& e : entries_) {
-            read(*e).for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
-        }
-        index.build(std::move(all));
-    }
-
-    template <class F>
-    void for_each_key_of(std::span<const dot<Replica>> seen, F&& f) {
-        prepare_to_find_events();
-        std::vector<dot_under_key<Replica>> rows;
-        rows.reserve(seen.size());
-        for (const dot<Replica>& d : seen) rows.push_back({d, index_.find(d)});
-        sort_by_key(rows, [](const void* a, const void* b) {
-            return detail::is_less_value(key_in(*static_cast<const entry*>(a)),
-                                         key_in(*static_cast<const entry*>(b)));
-        });
-        std::vector<dot<Replica>> dots;
-        for (auto r = rows.begin(); r != rows.end();) {
-            const auto* const under = static_cast<const entry*>(r->under);
-            dots.clear();
-            for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
-
-            f(const_cast<entry&>(*under), std::span<const dot<Replica>>(dots));
-        }
-    }
-
-    void erase_empty() {
-        entries_.erase_if([](const row& e) { return read(*e).is_empty(); });
-    }
-
-    void remove_all(const causal_context<Replica>& events) {
-        if (index_.is_built()) {
-            std::vector<dot<Replica>> alive;
-            index_.collect(events, alive);
-            remove_lost(alive, keyed_stores(), {});
-        } else {
-            std::vector<dot<Replica>> alive;
-            entries_.for_each_mutable([&](row& e) {
-
-                alive.clear();
-                read(*e).collect_alive(events, alive);
-                if (!alive.empty()) edit(*e).put_back({}, events);
-            });
-            erase_empty();
-        }
-    }
-
-    sorted_rows<row, key_of> entries_;
-    dot_index<Replica> index_;
-};
-
-}
-
-// <coterie/crdt/or_map.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
-
-namespace detail {
-
-template <class Value, replica_name Replica>
-struct store_for;
-
-}
-
-template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
-class or_map
-    : public detail::causal_value<
-          or_map<Key, Value, Replica>,
-          detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
-          Replica> {
-    static_assert(detail::check_sorted_key<Key>());
-    struct cursor;
-
-public:
-
-    using const_iterator = coterie::detail::cursor_iterator<cursor>;
-
-    using iterator = const_iterator;
-
-    static constexpr wire_type type_on_wire = wire_type::or_map;
-
-    static constexpr bool is_removable = detail::is_removable<Value>;
-
-    constexpr or_map() noexcept {}
-
-    template <class F>
-    expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
-        expected<or_map, crdt_errc> delta;
-        std::optional<crdt_errc> error;
-        if (this->loan().refuses_change()) {
-            error = crdt_errc::update_in_progress;
-        } else if constexpr (detail::causal<Value>) {
-            error = update_lent(r, key, f, *delta);
-        } else {
-            error = update_copy(r, key, f, *delta);
-        }
-        if (error.has_value()) delta = unexpected(*error);
-        return delta;
-    }
-
-    or_map remove(const Replica&  , const Key& key) {
-        or_map delta;
-        if (!may_remove()) return delta;
-        if (const auto* const store = this->state_.store().find(key)) {
-            delta.state_.context = this->dots_of(*store);
-        }
-        auto rows = this->state_.store().take(key);
-        if (auto* const log = this->log()) {
-            typename rows_type::taken_type taken;
-            taken.add_taken(this->state_.store(), std::move(rows));
-            log->keep(std::move(taken));
-        }
-        return delta;
-    }
-
-    or_map clear(const Replica&  ) {
-        or_map delta;
-        if (!may_remove()) return delta;
-        delta.state_.context = this->dots_of(this->state_.store());
-        this->take_all();
-        return delta;
-    }
-
-    [[nodiscard]] std::optional<Value> find(const Key& key) const {
-        return find_as<std::optional<Value>>(key);
-    }
-
-    [[nodiscard]] auto find(const Key& key)
-        requires detail::library_crdt<Value>
-    {
-        return find_as<detail::found_value<Value>>(key);
-    }
-
-    [[nodiscard]] Value find_or_default(const Key& key) const {
-        if (std::optional<Value> found = find(key)) return *std::move(found);
-        Value empty;
-        if constexpr (detail::causal<Value>) {
-
-            auto& context = detail::causal_access::state(empty).context;
-            causality::detail::context_access::share(this->state_.context, context);
-        }
-        return empty;
-    }
-
-    [[nodiscard]] bool contains(const Key& key) const {
-        return this->state_.store().find(key) != nullptr;
-    }
-
-    [[nodiscard]] std::vector<Key> keys() const {
-        std::vector<Key> all;
-        for (const auto& e : this->state_.store().entries()) all.push_back(rows_type::key_in(*e));
-        return all;
-    }
-
-    [[nodiscard]] const_iterator begin() const {
-        return const_iterator({this, this->state_.store().entries().begin()});
-    }
-
-    [[nodiscard]] const_iterator end() const {
-        return const_iterator({this, this->state_.store().entries().end()});
-    }
-
-    [[nodiscard]] std::size_t size() const noexcept {
-        return this->state_.store().entries().size();
-    }
-    [[nodiscard]] bool empty() const noexcept { return this->state_.store().is_empty(); }
-
-private:
-    [[nodiscard]] bool may_remove() {
-        static_assert(
-            is_removable,
-            "a bounded_counter cannot be removed from a map: what was taken of it would be "
-            "forgotten, and the same quota spent again. Neither can a struct with a field that "
-            "numbers its updates: use a struct of maps");
-        return !this->loan().refuses_change();
-    }
-
-    using value_store = detail::store_for<Value, Replica>::type;
-    using rows_type = detail::keyed_stores<Key, value_store, Replica>;
-
-    struct cursor {
-        const or_map* map;
-        decltype(std::declval<const rows_type&>().entries().begin()) at;
-
-        [[nodiscard]] std::pair<const Key&, Value> get() const {
-            const auto& entry = **at;
-            if constexpr (detail::causal<Value>) {
-                return {rows_type::key_in(entry), *map->causal_value_of(entry, false)};
-            } else {
-                return {rows_type::key_in(entry), map->value_of(rows_type::read(entry))};
-            }
-        }
-        void next() { ++at; }
-        bool operator==(const cursor&) const = default;
-    };
-
-    template <class Optional>
-    [[nodiscard]] Optional find_as(const Key& key) const {
-        const auto* const entry = this->state_.store().find_entry(key);
-        if (entry == nullptr) return std::nullopt;
-        if constexpr (detail::causal<Value>) {
-
-            return causal_value_of<Optional>(*entry, !this->is_away());
-        } else {
-            return value_of(rows_type::read(*entry));
-        }
-    }
-
-    template <class Optional = std::optional<Value>>
-    [[nodiscard]] Optional causal_value_of(const rows_type::entry& entry,
-                                           bool with_whole_context) const {
-        Optional found(std::in_place);
-        auto& state = detail::causal_access::state(*found);
-        const value_store& store = rows_type::read(entry);
-        if constexpr (detail::shared_by_maps<value_store>) {
-            state.share(entry.second);
-        } else {
-            state.store() = store;
-        }
-        if (with_whole_context) {
-            causality::detail::context_access::share(this->state_.context, state.context);
-        } else {
-            state.context = this->dots_of(store);
-        }
-        return found;
-    }
-
-    [[nodiscard]] Value value_of(const value_store& store) const {
-        if constexpr (detail::shareable<Value>) {
-            return detail::counter_of_shares<Value, Replica>(store);
-        } else {
-            if constexpr (detail::has_journal<Value>) {
-                if (store.entries().size() == 1)
-                    return detail::container_access::share(store.entries().back().value());
-            }
-            Value value;
-            for (const auto& e : store.entries()) value.merge(e.value());
-            return value;
-        }
-    }
-
-    template <class F>
-    std::optional<crdt_errc> update_lent(const Replica& r, const Key& key, F& f, or_map& delta);
-    template <class F>
-    std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
-
-    template <class F>
-    std::optional<crdt_errc> call(F& f, Value& value) {
-        const auto guard = refuse_changes();
-        const auto error = detail::call_change(f, value, [&value](const Value& returned) {
-
-            if (detail::shareable<Value> || !(returned <= value)) value.merge(returned);
-        });
-        return this->loan().has_refused() ? crdt_errc::update_in_progress : error;
-    }
-
-    template <class V>
-    [[gnu::flatten]] static void describe(const Key& key, const value_store& old,
-                                          const causality::dot<Replica>& event, const V& value,
-                                          or_map& delta) {
-        auto& events = delta.state_.context;
-        old.for_each_dot([&events](const causality::dot<Replica>& d) { events.insert(d); });
-        events.insert(event);
-        delta.state_.store().start(key).insert(event, detail::container_access::share(value));
-    }
-
-    template <class V>
-    void replace(const Key& key, rows_type::place found, const value_store& old,
-                 const causality::dot<Replica>& event, V&& value, const or_map& delta);
-
-    class lent_value;
-
-    [[nodiscard]] auto refuse_changes() noexcept {
-        this->loan().set_away(true, detail::causal<Value>);
-        return coterie::detail::scope_exit([this] { this->loan().set_away(false); });
-    }
-};
-
-namespace detail {
-
-template <class Value, replica_name Replica>
-struct store_for {
-    using type = dot_values<Value, Replica>;
-};
-template <causal Value, replica_name Replica>
-struct store_for<Value, Replica> {
-    static_assert(std::same_as<typename Value::replica_type, Replica>,
-                  "a map and its values name replicas by one type");
-    using type = Value::store_type;
-};
-template <shareable Value, replica_name Replica>
-struct store_for<Value, Replica> {
-    static_assert(std::same_as<typename Value::replica_type, Replica>,
-                  "a map and its values name replicas by one type");
-    using type = count_shares<Value, Replica>;
-};
-
-template <class Value>
-struct innermost {
-    using type = Value;
-};
-template <class Key, class Value, class Replica>
-struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
-
-}
-
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
-class or_map<Key, Value, Replica>::lent_value {
-public:
-    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
-        auto& lent = detail::causal_access::state(value);
-        lent.store() = std::move(rows_type::edit(*at_));
-        lent.context = std::move(map.state_.context);
-    }
-    lent_value(const lent_value&) = delete;
-    lent_value& operator=(const lent_value&) = delete;
-    ~lent_value() {
-        auto& lent = detail::causal_access::state(value);
-        rows_type::edit(*at_) = std::move(lent.store());
-        map_->state_.store().settle(at_);
-        map_->state_.context = std::move(lent.context);
-        map_->state_.prepare_to_share_context();
-    }
-
-    void prepare(const or_map& delta, const value_store& changed) {
-        map_->state_.store().prepare(at_, delta.state_.context, changed);
-    }
-
-    Value value;
-
-private:
-    or_map* map_;
-    rows_type::place at_;
-};
-
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
-template <class F>
-std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
-                                                                  F& f, or_map& delta) {
-    typename rows_type::taken_type taken;
-    const auto told = delta.state_.store().place_for(key);
-    if (this->log() != nullptr) (void)taken.place_for(key);
-    {
-        const auto guard = refuse_changes();
-        lent_value lent(*this, key);
-        detail::lending<Value> work(lent.value, &r);
-        auto change = work.call(f);
-        if (this->loan().has_refused()) return crdt_errc::update_in_progress;
-        if (!change.has_value()) return change.error();
-        auto& changed = detail::causal_access::state(*change);
-        rows_type::edit(*told) = std::move(changed.store());
-        delta.state_.context = std::move(changed.context);
-        lent.prepare(delta, rows_type::read(*told));
-        delta.state_.store().settle(told);
-        if (auto* const log = this->log()) {
-            const auto out = taken.place_for(key);
-            rows_type::taken_type::edit(*out) = std::move(work.log().taken());
-            taken.settle(out);
-            log->note_all_of(work.log());
-            log->keep(std::move(taken));
-        }
-        work.keep();
-    }
-    return std::nullopt;
-}
-
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
-template <class F>
-std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
-                                                                  F& f, or_map& delta) {
-    const auto event = this->next_event(r);
-    if (!event.has_value()) return event.error();
-    const auto found = this->state_.store().find_entry(key);
-    if constexpr (detail::has_journal<Value>) {
-        if (found != nullptr && rows_type::read(*found).entries().size() == 1)
-            detail::container_access::compact(rows_type::edit(*found).only_value());
-    }
-    const value_store none;
-    const value_store& rows = found == nullptr ? none : rows_type::read(*found);
-    Value value = value_of(rows);
-    if (const auto error = call(f, value)) return error;
-    if constexpr (detail::shareable<Value>) {
-        const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
-        detail::count_share<Value> share;
-        if (!detail::share_after<Value, Replica>(rows, own, r, value, share))
-            return crdt_errc::counter_overflow;
-        describe(key, own, *event, share, delta);
-        replace(key, found, own, *event, std::move(share), delta);
-    } else {
-
-        for (const auto& e : rows.entries()) {
-            if (!(e.value() <= value)) value.merge(e.value());
-        }
-        describe(key, rows, *event, value, delta);
-
-        detail::held<Value>&& own = std::move(value);
-        replace(key, found, rows, *event, std::move(own), delta);
-    }
-    return std::nullopt;
-}
-
-template <sorted_key Key, lattice Value, causality::replica_name Replica>
-template <class V>
-void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
-                                          const value_store& old,
-                                          const causality::dot<Replica>& event, V&& value,
-                                          const or_map& delta) {
-
-    const auto& events = delta.state_.context;
-    typename rows_type::taken_type taken;
-    if (this->log() != nullptr && !old.is_empty()) taken.add(key, old);
-    typename rows_type::new_place own(this->state_.store(), key, found);
-    own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
-
-    if (auto* const log = this->log()) log->keep(std::move(taken));
-    own.store().erase_all(events);
-    own.store().insert(event, std::forward<V>(value));
-    this->know(event);
-}
-
-}
-
-template <class Key, class Value, class Replica>
-    requires(
-        coterie::crdt::detail::shareable<typename coterie::crdt::detail::innermost<Value>::type> &&
-        coterie::crdt::detail::is_store_encodable<
-            typename coterie::crdt::or_map<Key, Value, Replica>::store_type>)
-struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
-    : crdt::detail::counter_map_codec<crdt::or_map<Key, Value, Replica>,
-                                      typename crdt::detail::innermost<Value>::type> {};
-
-// <coterie/core/detail/row_index.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-class row_index {
-public:
-    using row = std::uint64_t;
-
-    [[nodiscard]] bool is_built() const noexcept { return !slots_.empty(); }
-
-    [[nodiscard]] const hash_key& key() const noexcept { return key_; }
-
-    void reset(std::size_t rows) {
-        slots_.assign(2 * rows, empty);
-        key_ = default_hash_key();
-        used_ = 0;
-    }
-
-    [[nodiscard]] bool has_room(std::size_t more) const noexcept {
-        return used_ + more <= slots_.size() / 8 * 7;
-    }
-
-    void prefetch(std::uint64_t hash) const noexcept { detail::prefetch(&slots_[start(hash)]); }
-
-    template <class Property>
-    [[nodiscard]] std::optional<row> find(std::uint64_t hash, Property&& is_it) const {
-        const std::uint64_t tag = hash << 48;
-        for (std::size_t i = start(hash); slots_[i] != empty; i = after(i)) {
-            if (slots_[i] == erased || (slots_[i] & tag_mask) != tag) continue;
-            const row r = (slots_[i] & ~tag_mask) - bias;
-            if (is_it(r)) return r;
-        }
-        return std::nullopt;
-    }
-
-    template <class Equal>
-    std::optional<row> insert(std::uint64_t hash, row r, Equal&& is_equal) {
-        const std::uint64_t tag = hash << 48;
-        std::uint64_t* free = nullptr;
-        std::size_t i = start(hash);
-        for (; slots_[i] != empty; i = after(i)) {
-            if (slots_[i] == erased) {
-                if (free == nullptr) free = &slots_[i];
-            } else if ((slots_[i] & tag_mask) == tag) {
-                const row other = (slots_[i] & ~tag_mask) - bias;
-                if (is_equal(other)) return other;
-            }
-        }
-        if (free == nullptr) {
-            free = &slots_[i];
-            used_ += 1;
-        }
-        *free = tag | (r + bias);
-        return std::nullopt;
-    }
-
-    void replace(std::uint64_t hash, row before, row r) {
-        *slot_of(hash, before) = hash << 48 | (r + bias);
-    }
-
-    void erase(std::uint64_t hash, row r) { *slot_of(hash, r) = erased; }
-
-    [[nodiscard]] std::size_t bytes() const noexcept {
-        return slots_.capacity() * sizeof(std::uint64_t);
-    }
-
-private:
-    [[nodiscard]] std::uint64_t* slot_of(std::uint64_t hash, row r) {
-        const std::uint64_t entry = hash << 48 | (r + bias);
-        std::size_t i = start(hash);
-        while (slots_[i] != entry) i = after(i);
-        return &slots_[i];
-    }
-
-    static constexpr std::uint64_t tag_mask = ~std::uint64_t{0} << 48;
-    static constexpr std::uint64_t empty = 0, erased = 1, bias = 2;
-
-    [[nodiscard]] std::size_t start(std::uint64_t hash) const noexcept {
-        return static_cast<std::size_t>((hash >> 32) * slots_.size() >> 32);
-    }
-    [[nodiscard]] std::size_t after(std::size_t i) const noexcept {
-        return i + 1 == slots_.size() ? 0 : i + 1;
-    }
-
-    std::vector<std::uint64_t> slots_;
-    content_count used_;
-    hash_key key_;
-};
-
-}
 
 // <coterie/core/detail/same_key.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
@@ -16435,6 +15695,1175 @@ private:
 
 }
 
+// <coterie/crdt/detail/dot_index.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <class Entry, causality::replica_name Replica>
+class dot_index {
+    using event = causality::dot<Replica>;
+
+public:
+    struct located_dot {
+        event at;
+        const Entry* under;
+    };
+
+    dot_index() = default;
+    dot_index(const dot_index&) noexcept {}
+    dot_index(dot_index&&) noexcept = default;
+    dot_index& operator=(const dot_index& other) noexcept {
+        if (this != &other) forget();
+        return *this;
+    }
+    dot_index& operator=(dot_index&&) noexcept = default;
+    ~dot_index() = default;
+
+    [[nodiscard]] bool is_built() const noexcept { return entries_.has_value(); }
+    void forget() noexcept { entries_ = {}; }
+
+    void build(std::vector<located_dot> all) {
+
+        std::sort(all.begin(), all.end(),
+                  [](const located_dot& a, const located_dot& b) { return a.at < b.at; });
+        change building(*this);
+        entries_ = columns(std::in_place);
+        for (const located_dot& x : all) insert(x.at, *x.under);
+        building.is_complete = true;
+    }
+
+    [[nodiscard]] const Entry* find(const event& d) const {
+        const auto row = entries_->find(d);
+        return row.has_value() ? entries_->value_of(*row) : nullptr;
+    }
+
+    void collect(const causality::causal_context<Replica>& events,
+                 std::vector<event>& alive) const {
+        entries_->for_each_seen(events, [&](const event& d, const Entry*) { alive.push_back(d); });
+    }
+
+    void insert(const event& d, const Entry& under) {
+        if (!entries_->find(d).has_value()) entries_->insert(d, &under);
+    }
+
+    void erase(const event& d) {
+        if (const auto row = entries_->find(d)) entries_->erase(*row);
+    }
+
+    void erase(const causality::causal_context<Replica>& events, const Entry* under) {
+        std::vector<event> alive;
+        collect(events, alive);
+        for (const event& d : alive) {
+            if (find(d) == under) erase(d);
+        }
+    }
+
+    struct change {
+        explicit change(dot_index& changed) noexcept : index(changed) {}
+        change(const change&) = delete;
+        change& operator=(const change&) = delete;
+        ~change() {
+            if (!is_complete) index.forget();
+        }
+
+        dot_index& index;
+        bool is_complete = false;
+    };
+
+private:
+
+    using columns = coterie::detail::boxed<dot_columns<const Entry*, Replica>>;
+
+    columns entries_;
+};
+
+}
+
+// <coterie/crdt/detail/key_cache.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <class Key, class Entry>
+class key_cache {
+public:
+    [[nodiscard]] static Entry* find(const Key&  ) noexcept { return nullptr; }
+    static void insert(Entry&  , auto&  ) noexcept {}
+    static void erase(const Entry&  ) noexcept {}
+    static void clear() noexcept {}
+};
+
+template <class Key, class Entry>
+    requires std::same_as<Key, std::string> || (std::integral<Key> && sizeof(Key) <= 8)
+class key_cache<Key, Entry> {
+public:
+    key_cache() = default;
+    key_cache(const key_cache&  ) noexcept {}
+    key_cache(key_cache&&) noexcept = default;
+    key_cache& operator=(const key_cache& other) noexcept {
+        if (this != &other) clear();
+        return *this;
+    }
+    key_cache& operator=(key_cache&&) noexcept = default;
+    ~key_cache() = default;
+
+    [[nodiscard]] Entry* find(const Key& key) const noexcept {
+        if (slots_.empty()) return nullptr;
+        const std::size_t first = first_slot(key);
+        for (std::size_t i = first; i < first + probes; ++i) {
+            if (slots_[i] != nullptr && slots_[i]->first == key) return slots_[i];
+        }
+        return nullptr;
+    }
+
+    void insert(Entry& entry, auto& all) {
+        if (all.size() < least_entries) return;
+        if (2 * all.size() <= slots_.size()) return put(entry);
+        clear();
+        slots_.reserve(4 * all.size());
+        while (slots_.size() < slots_.capacity()) slots_.push_back(nullptr);
+        all.for_each_mutable([this](auto& row) { put(*row); });
+    }
+
+    void erase(const Entry& entry) noexcept {
+        if (slots_.empty()) return;
+        const std::size_t first = first_slot(entry.first);
+        for (std::size_t i = first; i < first + probes; ++i) {
+            if (slots_[i] == &entry) slots_[i] = nullptr;
+        }
+    }
+
+    void clear() noexcept { slots_ = {}; }
+
+private:
+
+    static constexpr std::size_t probes = 4;
+
+    static constexpr std::size_t least_entries = 8;
+
+    [[nodiscard]] std::size_t first_slot(const Key& key) const noexcept {
+
+        const std::uint64_t hash = std::hash<Key>()(key) * std::uint64_t{0x9E3779B97F4A7C15};
+        return static_cast<std::size_t>((hash >> 32) * (slots_.size() - probes) >> 32);
+    }
+
+    void put(Entry& entry) noexcept {
+        const std::size_t first = first_slot(entry.first);
+        for (std::size_t i = first; i < first + probes; ++i) {
+            if (slots_[i] != nullptr) continue;
+            slots_[i] = &entry;
+            return;
+        }
+    }
+
+    coterie::detail::small_vector<Entry*, 0> slots_;
+};
+
+}
+
+// <coterie/crdt/detail/keyed_stores.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
+
+template <replica_name Replica>
+[[nodiscard]] bool is_any_twice(std::vector<dot<Replica>> dots) {
+
+    if constexpr (std::is_trivially_copyable_v<Replica>) {
+        std::sort(dots.begin(), dots.end());
+    } else {
+        std::sort(dots.begin(), dots.end(), [](const auto& a, const auto& b) {
+            return a.counter == b.counter ? a.replica < b.replica : a.counter < b.counter;
+        });
+    }
+    return std::adjacent_find(dots.begin(), dots.end()) != dots.end();
+}
+
+template <class Key, class Store, replica_name Replica>
+class keyed_stores {
+public:
+    static constexpr bool is_shared_by_maps = true;
+
+    using key_type = Key;
+    using inner_type = Store;
+    using entry = std::pair<held<Key>,
+                            std::conditional_t<shared_by_maps<Store>, copy_on_write<Store>, Store>>;
+    using row = boxed<entry>;
+
+    using place = entry*;
+
+    [[nodiscard]] static const Key& key_in(const entry& e) noexcept { return value_in(e.first); }
+    [[nodiscard]] static const Store& read(const entry& e) noexcept {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.read();
+        } else {
+            return e.second;
+        }
+    }
+
+    [[nodiscard]] static Store& edit(entry& e) {
+        if constexpr (shared_by_maps<Store>) {
+            return e.second.edit();
+        } else {
+            return e.second;
+        }
+    }
+
+    [[nodiscard]] const auto& entries() const noexcept { return entries_; }
+    [[nodiscard]] bool is_empty() const noexcept { return entries_.empty(); }
+
+    [[nodiscard]] std::size_t rows_up_to(std::size_t most) const noexcept {
+        if (entries_.size() >= most) return most;
+        std::size_t rows = 0;
+        for (auto e = entries_.begin(); e != entries_.end() && rows < most; ++e)
+            rows += read(**e).rows_up_to(most - rows);
+        return rows;
+    }
+
+    [[nodiscard]] std::size_t rows() const noexcept {
+        return rows_up_to(static_cast<std::size_t>(-1));
+    }
+
+    template <class F>
+    void for_each_dot(F&& f) const {
+        for (const row& e : entries_) read(*e).for_each_dot(f);
+    }
+
+    [[nodiscard]] const entry* find_entry(const Key& key) const {
+        if (const entry* const cached = cache_.find(key)) return cached;
+        const row* const e = entries_.find(key);
+        return e == nullptr ? nullptr : &**e;
+    }
+
+    [[nodiscard]] place find_entry(const Key& key) {
+        if (entry* const cached = cache_.find(key)) return cached;
+        row* const e = entries_.find(key);
+        if (e == nullptr) return nullptr;
+        cache_.insert(**e, entries_);
+        return &**e;
+    }
+    [[nodiscard]] const Store* find(const Key& key) const {
+        const entry* const e = find_entry(key);
+        return e == nullptr ? nullptr : &read(*e);
+    }
+
+    template <class K>
+    [[nodiscard]] place place_for(K&& key) {
+        if (entry* const found = find_entry(value_in(key))) return found;
+        row added = make_row(std::forward<K>(key), Store());
+        entry* const at = &*added;
+        entries_.insert(std::move(added));
+        cache_.insert(*at, entries_);
+        return at;
+    }
+
+    void settle(place at) {
+        if (!read(*at).is_empty()) return;
+        cache_.erase(*at);
+        entries_.erase(key_in(*at));
+    }
+
+    void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
+        if (!index_.is_built()) return;
+        typename index_type::change change(index_);
+        index_.erase(events, at);
+        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *at); });
+        change.is_complete = true;
+    }
+
+    class new_place {
+    public:
+
+        new_place(keyed_stores& stores, const Key& key, place found = nullptr)
+            : stores_(&stores), at_(found != nullptr ? found : stores.place_for(key)) {}
+        new_place(const new_place&) = delete;
+        new_place& operator=(const new_place&) = delete;
+        ~new_place() { stores_->settle(at_); }
+
+        void prepare(const causal_context<Replica>& events, const Store& alive) {
+            stores_->prepare(at_, events, alive);
+        }
+        [[nodiscard]] Store& store() const { return edit(*at_); }
+        [[nodiscard]] place get() const noexcept { return at_; }
+
+    private:
+        keyed_stores* stores_;
+        place at_;
+    };
+
+    [[nodiscard]] std::optional<row> take(const Key& key) {
+        if constexpr (shared_by_maps<Store>) {
+            if (row* const e = entries_.find(key)) unshare(**e);
+        }
+        std::optional<row> taken = entries_.take(key);
+        if (!taken.has_value()) return taken;
+        cache_.erase(**taken);
+        if (index_.is_built()) {
+            read(**taken).for_each_dot([&](const dot<Replica>& d) { index_.erase(d); });
+        }
+        return taken;
+    }
+
+    void replace(keyed_stores&& more) {
+        index_.forget();
+        more.forget_places();
+        entries_.join(std::move(more.entries_),
+                      [](row& own, row&& x) { own->second = std::move(x->second); });
+    }
+
+    template <class S>
+    void add(held<Key> key, S&& store) {
+        index_.forget();
+        entries_.insert(make_row(std::move(key), Store(std::forward<S>(store))));
+    }
+
+    [[nodiscard]] Store& start(const Key& key) {
+        index_.forget();
+        row first = make_row(key, Store());
+        Store& store = edit(*first);
+        entries_.append(std::move(first));
+        return store;
+    }
+
+    void append(held<Key> key, Store store) {
+        index_.forget();
+        entries_.append(make_row(std::move(key), std::move(store)));
+    }
+
+    template <class From>
+    void add_taken(const From&  , std::optional<typename From::row>&& taken) {
+        if (!taken.has_value()) return;
+        add(std::move((*taken)->first), From::inner_type::all_of(std::move(From::edit(**taken))));
+    }
+
+    void unshare() {
+        if constexpr (shared_by_maps<Store>) entries_.for_each_mutable([](row& e) { unshare(*e); });
+    }
+
+    void clear() noexcept {
+        forget_places();
+        entries_.clear();
+    }
+
+    void merge(const causal_context<Replica>& mine, const keyed_stores& other,
+               const causal_context<Replica>& theirs) {
+        index_.forget();
+        sorted_rows<row, key_of> news;
+        auto at = other.entries_.begin();
+        const auto add_next = [&] {
+            Store added = read(**at).since(mine);
+            if (!added.is_empty()) news.append(make_row((*at)->first, std::move(added)));
+            ++at;
+        };
+        {
+            const Store none;
+            bool may_have_empty = true;
+            const coterie::detail::scope_exit clean([&] {
+                if (may_have_empty) erase_empty();
+            });
+            bool is_any_empty = false;
+            entries_.for_each_mutable([&](row& e) {
+                const Store* beside = &none;
+                while (at != other.entries_.end()) {
+                    if (detail::is_same_value(key_in(**at), key_in(*e))) {
+                        beside = &read(**at++);
+                        break;
+                    }
+                    if (detail::is_less_value(key_in(*e), key_in(**at))) break;
+                    add_next();
+                }
+                edit(*e).merge(mine, *beside, theirs);
+                is_any_empty = is_any_empty || read(*e).is_empty();
+            });
+            may_have_empty = is_any_empty;
+        }
+        while (at != other.entries_.end()) add_next();
+        entries_.join(std::move(news));
+    }
+
+    bool merge_delta(const keyed_stores& other, const delta_events<Replica>& events) {
+        if (other.entries_.size() != 1) return false;
+
+        if (index_.is_built() && events.was_last_known()) return false;
+        const entry& theirs = *other.entries_.front();
+        const new_place own(*this, key_in(theirs));
+        typename index_type::change change(index_);
+        const bool is_merged = own.store().merge_delta(read(theirs), events);
+        if (is_merged && index_.is_built()) {
+            events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
+            read(theirs).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *own.get()); });
+        }
+        change.is_complete = true;
+        return is_merged;
+    }
+
+    void absorb(keyed_stores&& more) {
+        if (entries_.empty()) {
+            *this = std::move(more);
+            return;
+        }
+        more.forget_places();
+        typename index_type::change change(index_);
+        more.entries_.for_each_mutable([&](row& e) {
+            row* const own = entries_.find(key_in(*e));
+            if (index_.is_built()) {
+                const entry* const under = own == nullptr ? &*e : &**own;
+                read(*e).for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *under); });
+            }
+            if (own != nullptr) edit(**own).absorb(std::move(edit(*e)));
+        });
+        entries_.join(std::move(more.entries_));
+        change.is_complete = true;
+    }
+
+    void prepare_to_find_events() {
+        if (!index_.is_built()) build(index_);
+    }
+
+    [[nodiscard]] bool finds_events() const noexcept { return index_.is_built(); }
+
+    void collect_alive(const causal_context<Replica>& events,
+                       std::vector<dot<Replica>>& alive) const {
+        if (index_.is_built()) {
+            index_.collect(events, alive);
+        } else {
+            for (const row& e : entries_) read(*e).collect_alive(events, alive);
+        }
+    }
+
+    void remove_lost(std::span<const dot<Replica>> seen, const keyed_stores& other, const auto& f) {
+        const auto forget = [&](const dot<Replica>& d) {
+            index_.erase(d);
+            f(d);
+        };
+        for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
+            const Store none;
+            const Store* const beside = other.find(key_in(e));
+            edit(e).remove_lost(dots, beside == nullptr ? none : *beside, forget);
+            settle(&e);
+        });
+    }
+
+    using taken_type = keyed_stores<Key, typename Store::taken_type, Replica>;
+
+    static taken_type all_of(keyed_stores&& store) {
+        store.unshare();
+        store.forget_places();
+        if constexpr (std::same_as<taken_type, keyed_stores>) {
+            return std::move(store);
+        } else {
+            taken_type all;
+            store.entries_.for_each_mutable([&all](row& e) {
+                all.append(std::move(e->first), Store::all_of(std::move(edit(*e))));
+            });
+            store.clear();
+            return all;
+        }
+    }
+
+    void put_back(taken_type&& taken, const causal_context<Replica>& events) {
+        if (!events.empty()) remove_all(events);
+        taken.for_each_mutable([&](auto& e) {
+            entry* const at = place_for(std::move(e.first));
+            if (index_.is_built()) {
+                taken_type::read(e).for_each_dot([&](const dot<Replica>& d) {
+                    if (!events.contains(d)) index_.insert(d, *at);
+                });
+            }
+            edit(*at).put_back(std::move(taken_type::edit(e)), events);
+            settle(at);
+        });
+        taken.clear();
+    }
+
+    [[nodiscard]] taken_type lost_to(const keyed_stores& other,
+                                     const causal_context<Replica>& theirs) const {
+        taken_type lost;
+        const Store none;
+        entries_.for_each_beside(other.entries_, [&](const row& e, const row* beside) {
+            auto rows = read(*e).lost_to(beside == nullptr ? none : read(**beside), theirs);
+            if (!rows.is_empty()) lost.append(e->first, std::move(rows));
+        });
+        return lost;
+    }
+
+    [[nodiscard]] taken_type lost_among(std::span<const dot<Replica>> seen,
+                                        const keyed_stores& other) {
+        taken_type lost;
+        for_each_key_of(seen, [&](entry& e, std::span<const dot<Replica>> dots) {
+            const Store none;
+            const Store* const beside = other.find(key_in(e));
+            auto rows = edit(e).lost_among(dots, beside == nullptr ? none : *beside);
+            if (!rows.is_empty()) lost.add(e.first, std::move(rows));
+        });
+        return lost;
+    }
+
+    template <class F>
+    void for_each_mutable(F&& f) {
+        forget_places();
+        entries_.for_each_mutable([&f](row& e) { f(*e); });
+    }
+
+    [[nodiscard]] keyed_stores since(const causal_context<Replica>& context) const {
+        keyed_stores rest;
+        for (const row& e : entries_) {
+            Store s = read(*e).since(context);
+            if (!s.is_empty()) rest.append(e->first, std::move(s));
+        }
+        return rest;
+    }
+
+    [[nodiscard]] keyed_stores select(const causal_context<Replica>& events) {
+        keyed_stores rows;
+        const auto add_rows = [&rows](entry& e, const causal_context<Replica>& some) {
+            Store s = edit(e).select(some);
+            if (!s.is_empty()) rows.append(e.first, std::move(s));
+        };
+        if (entries_.size() <= 16) {
+            entries_.for_each_mutable([&](row& e) { add_rows(*e, events); });
+            return rows;
+        }
+        prepare_to_find_events();
+        std::vector<dot<Replica>> alive;
+        index_.collect(events, alive);
+        for_each_key_of(alive, [&](entry& e, std::span<const dot<Replica>> dots) {
+            causal_context<Replica> some;
+            for (const dot<Replica>& d : dots) some.insert(d);
+            add_rows(e, some);
+        });
+        return rows;
+    }
+
+    [[nodiscard]] bool keeps_all_of(const keyed_stores& other,
+                                    const causal_context<Replica>& mine) const {
+        const Store none;
+        return std::ranges::all_of(other.entries_, [&](const row& e) {
+            const Store* const own = find(key_in(*e));
+            return (own == nullptr ? none : *own).keeps_all_of(read(*e), mine);
+        });
+    }
+
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(const keyed_stores& other) const {
+        index_type built;
+        if (!index_.is_built()) build(built);
+        return find_conflict(other, index_.is_built() ? index_ : built);
+    }
+
+    template <class OuterEntry>
+    [[nodiscard]] std::optional<dot<Replica>> find_conflict(
+        const keyed_stores& other, const dot_index<OuterEntry, Replica>& all) const {
+        std::optional<dot<Replica>> found;
+        const Store none;
+        for (const row& e : other.entries_) {
+            const Store* const own = find(key_in(*e));
+            const Store& same = own == nullptr ? none : *own;
+            if constexpr (is_nested) {
+                found = same.find_conflict(read(*e), all);
+            } else {
+                found = same.find_conflict(read(*e));
+                read(*e).for_each_dot([&](const dot<Replica>& d) {
+                    if (!same.is_alive(d) && all.find(d) != nullptr) found = d;
+                });
+            }
+            if (found.has_value()) break;
+        }
+        return found;
+    }
+
+    [[nodiscard]] bool has_dot_twice() const {
+        std::vector<dot<Replica>> dots;
+        dots.reserve(rows());
+        for_each_dot([&dots](const dot<Replica>& d) { dots.push_back(d); });
+        return is_any_twice(std::move(dots));
+    }
+
+    friend bool operator==(const keyed_stores& a, const keyed_stores& b) {
+        const auto is_same = [](const row& x, const row& y) {
+            return detail::is_same_value(key_in(*x), key_in(*y)) && x->second == y->second;
+        };
+        return a.entries_.size() == b.entries_.size() &&
+               std::equal(a.entries_.begin(), a.entries_.end(), b.entries_.begin(), is_same);
+    }
+
+    void encode(writer& w) const
+        requires encodable<Key>
+    {
+        w.varint(entries_.size());
+        for (const row& e : entries_) {
+            encode_to(w, key_in(*e));
+            read(*e).encode(w);
+        }
+    }
+
+    template <class... How>
+    static keyed_stores decode(reader& r, const causal_context<Replica>& context, const How&... how)
+        requires encodable<Key>
+    {
+        keyed_stores stores;
+        const std::size_t size = r.count();
+        constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
+        (void)r.count_memory(
+            size, sizeof(entry) + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
+        for (std::size_t i = 0; i < size && r.ok(); ++i) {
+            auto name = r.value<Key>();
+            row next = make_row(std::move(name), Store::decode(r, context, how...));
+            if (read(*next).is_empty() || !stores.entries_.append_decoded(std::move(next)))
+                r.fail(decode_errc::invalid_value);
+        }
+        return stores;
+    }
+
+private:
+    using index_type = dot_index<entry, Replica>;
+    using located_dot = typename index_type::located_dot;
+
+    static constexpr bool is_nested = requires { typename Store::inner_type; };
+
+    struct key_of {
+        const Key& operator()(const row& x) const noexcept { return key_in(*x); }
+    };
+
+    template <class K, class S>
+    [[nodiscard]] static row make_row(K&& key, S&& store) {
+        return row(std::in_place, std::forward<K>(key), std::forward<S>(store));
+    }
+
+    static void unshare(entry& e) {
+        [[maybe_unused]] Store& store = edit(e);
+        if constexpr (is_nested) store.unshare();
+    }
+
+    void build(index_type& index) const {
+        std::vector<located_dot> all;
+        for (const row& e : entries_) {
+            read(*e).for_each_dot([&](const dot<Replica>& d) { all.push_back({d, &*e}); });
+        }
+        index.build(std::move(all));
+    }
+
+    template <class F>
+    void for_each_key_of(std::span<const dot<Replica>> seen, F&& f) {
+        prepare_to_find_events();
+        std::vector<located_dot> rows;
+        rows.reserve(seen.size());
+        for (const dot<Replica>& d : seen) rows.push_back({d, index_.find(d)});
+        std::sort(rows.begin(), rows.end(), [](const located_dot& a, const located_dot& b) {
+            if (a.under == b.under) return a.at < b.at;
+            return detail::is_less_value(key_in(*a.under), key_in(*b.under));
+        });
+        std::vector<dot<Replica>> dots;
+        for (auto r = rows.begin(); r != rows.end();) {
+            const entry* const under = r->under;
+            dots.clear();
+            for (; r != rows.end() && r->under == under; ++r) dots.push_back(r->at);
+
+            f(const_cast<entry&>(*under), std::span<const dot<Replica>>(dots));
+        }
+    }
+
+    void forget_places() noexcept {
+        index_.forget();
+        cache_.clear();
+    }
+
+    void erase_empty() {
+        entries_.erase_if([this](const row& e) {
+            const bool is_empty = read(*e).is_empty();
+            if (is_empty) cache_.erase(*e);
+            return is_empty;
+        });
+    }
+
+    void remove_all(const causal_context<Replica>& events) {
+        if (index_.is_built()) {
+            std::vector<dot<Replica>> alive;
+            index_.collect(events, alive);
+            remove_lost(alive, keyed_stores(), ignore_dot());
+        } else {
+            std::vector<dot<Replica>> alive;
+            entries_.for_each_mutable([&](row& e) {
+
+                alive.clear();
+                read(*e).collect_alive(events, alive);
+                if (!alive.empty()) edit(*e).put_back({}, events);
+            });
+            erase_empty();
+        }
+    }
+
+    index_type index_;
+    key_cache<Key, entry> cache_;
+    sorted_rows<row, key_of> entries_;
+};
+
+}
+
+// <coterie/crdt/or_map.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
+
+namespace detail {
+
+template <class Value, replica_name Replica>
+struct store_for;
+
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica = causality::replica_id>
+class or_map
+    : public detail::causal_value<
+          or_map<Key, Value, Replica>,
+          detail::keyed_stores<Key, typename detail::store_for<Value, Replica>::type, Replica>,
+          Replica> {
+    static_assert(detail::check_sorted_key<Key>());
+    struct cursor;
+
+public:
+
+    using const_iterator = coterie::detail::cursor_iterator<cursor>;
+
+    using iterator = const_iterator;
+
+    static constexpr wire_type type_on_wire = wire_type::or_map;
+
+    static constexpr bool is_removable = detail::is_removable<Value>;
+
+    constexpr or_map() noexcept {}
+
+    template <class F>
+    expected<or_map, crdt_errc> update(const Replica& r, const Key& key, F&& f) {
+        expected<or_map, crdt_errc> delta;
+        std::optional<crdt_errc> error;
+        if (this->loan().refuses_change()) {
+            error = crdt_errc::update_in_progress;
+        } else if constexpr (detail::causal<Value>) {
+            error = update_lent(r, key, f, *delta);
+        } else {
+            error = update_copy(r, key, f, *delta);
+        }
+        if (error.has_value()) delta = unexpected(*error);
+        return delta;
+    }
+
+    or_map remove(const Replica&  , const Key& key) {
+        or_map delta;
+        if (!may_remove()) return delta;
+        if (const auto* const store = this->state_.store().find(key)) {
+            delta.state_.context = this->dots_of(*store);
+        }
+        auto rows = this->state_.store().take(key);
+        if (auto* const log = this->log()) {
+            typename rows_type::taken_type taken;
+            taken.add_taken(this->state_.store(), std::move(rows));
+            log->keep(std::move(taken));
+        }
+        return delta;
+    }
+
+    or_map clear(const Replica&  ) {
+        or_map delta;
+        if (!may_remove()) return delta;
+        delta.state_.context = this->dots_of(this->state_.store());
+        this->take_all();
+        return delta;
+    }
+
+    [[nodiscard]] std::optional<Value> find(const Key& key) const {
+        return find_as<std::optional<Value>>(key);
+    }
+
+    [[nodiscard]] auto find(const Key& key)
+        requires detail::library_crdt<Value>
+    {
+        return find_as<detail::found_value<Value>>(key);
+    }
+
+    [[nodiscard]] Value find_or_default(const Key& key) const {
+        if (std::optional<Value> found = find(key)) return *std::move(found);
+        Value empty;
+        if constexpr (detail::causal<Value>) {
+
+            auto& context = detail::causal_access::state(empty).context;
+            causality::detail::context_access::share(this->state_.context, context);
+        }
+        return empty;
+    }
+
+    [[nodiscard]] bool contains(const Key& key) const {
+        return this->state_.store().find(key) != nullptr;
+    }
+
+    [[nodiscard]] std::vector<Key> keys() const {
+        std::vector<Key> all;
+        for (const auto& e : this->state_.store().entries()) all.push_back(rows_type::key_in(*e));
+        return all;
+    }
+
+    [[nodiscard]] const_iterator begin() const {
+        return const_iterator({this, this->state_.store().entries().begin()});
+    }
+
+    [[nodiscard]] const_iterator end() const {
+        return const_iterator({this, this->state_.store().entries().end()});
+    }
+
+    [[nodiscard]] std::size_t size() const noexcept {
+        return this->state_.store().entries().size();
+    }
+    [[nodiscard]] bool empty() const noexcept { return this->state_.store().is_empty(); }
+
+private:
+    [[nodiscard]] bool may_remove() {
+        static_assert(
+            is_removable,
+            "a bounded_counter cannot be removed from a map: what was taken of it would be "
+            "forgotten, and the same quota spent again. Neither can a struct with a field that "
+            "numbers its updates: use a struct of maps");
+        return !this->loan().refuses_change();
+    }
+
+    using value_store = detail::store_for<Value, Replica>::type;
+    using rows_type = detail::keyed_stores<Key, value_store, Replica>;
+
+    struct cursor {
+        const or_map* map;
+        decltype(std::declval<const rows_type&>().entries().begin()) at;
+
+        [[nodiscard]] std::pair<const Key&, Value> get() const {
+            const auto& entry = **at;
+            if constexpr (detail::causal<Value>) {
+                return {rows_type::key_in(entry), *map->causal_value_of(entry, false)};
+            } else {
+                return {rows_type::key_in(entry), map->value_of(rows_type::read(entry))};
+            }
+        }
+        void next() { ++at; }
+        bool operator==(const cursor&) const = default;
+    };
+
+    template <class Optional>
+    [[nodiscard]] Optional find_as(const Key& key) const {
+        const auto* const entry = this->state_.store().find_entry(key);
+        if (entry == nullptr) return std::nullopt;
+        if constexpr (detail::causal<Value>) {
+
+            return causal_value_of<Optional>(*entry, !this->is_away());
+        } else {
+            return value_of(rows_type::read(*entry));
+        }
+    }
+
+    template <class Optional = std::optional<Value>>
+    [[nodiscard]] Optional causal_value_of(const rows_type::entry& entry,
+                                           bool with_whole_context) const {
+        Optional found(std::in_place);
+        auto& state = detail::causal_access::state(*found);
+        const value_store& store = rows_type::read(entry);
+        if constexpr (detail::shared_by_maps<value_store>) {
+            state.share(entry.second);
+        } else {
+            state.store() = store;
+        }
+        if (with_whole_context) {
+            causality::detail::context_access::share(this->state_.context, state.context);
+        } else {
+            state.context = this->dots_of(store);
+        }
+        return found;
+    }
+
+    [[nodiscard]] Value value_of(const value_store& store) const {
+        if constexpr (detail::shareable<Value>) {
+            return detail::counter_of_shares<Value, Replica>(store);
+        } else {
+            if constexpr (detail::has_journal<Value>) {
+                if (store.entries().size() == 1)
+                    return detail::container_access::share(store.entries().back().value());
+            }
+            Value value;
+            for (const auto& e : store.entries()) value.merge(e.value());
+            return value;
+        }
+    }
+
+    template <class F>
+    std::optional<crdt_errc> update_lent(const Replica& r, const Key& key, F& f, or_map& delta);
+    template <class F>
+    std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
+
+    template <class F>
+    std::optional<crdt_errc> call(F& f, Value& value) {
+        const auto guard = refuse_changes();
+        const auto error = detail::call_change(f, value, [&value](const Value& returned) {
+
+            if (detail::shareable<Value> || !(returned <= value)) value.merge(returned);
+        });
+        return this->loan().has_refused() ? crdt_errc::update_in_progress : error;
+    }
+
+    template <class V>
+    [[gnu::flatten]] static void describe(const Key& key, const value_store& old,
+                                          const causality::dot<Replica>& event, const V& value,
+                                          or_map& delta) {
+        auto& events = delta.state_.context;
+        old.for_each_dot([&events](const causality::dot<Replica>& d) { events.insert(d); });
+        events.insert(event);
+        delta.state_.store().start(key).insert(event, detail::container_access::share(value));
+    }
+
+    template <class V>
+    void replace(const Key& key, rows_type::place found, const value_store& old,
+                 const causality::dot<Replica>& event, V&& value, const or_map& delta);
+
+    class lent_value;
+
+    [[nodiscard]] auto refuse_changes() noexcept {
+        this->loan().set_away(true, detail::causal<Value>);
+        return coterie::detail::scope_exit([this] { this->loan().set_away(false); });
+    }
+};
+
+namespace detail {
+
+template <class Value, replica_name Replica>
+struct store_for {
+    using type = dot_values<Value, Replica>;
+};
+template <causal Value, replica_name Replica>
+struct store_for<Value, Replica> {
+    static_assert(std::same_as<typename Value::replica_type, Replica>,
+                  "a map and its values name replicas by one type");
+    using type = Value::store_type;
+};
+template <shareable Value, replica_name Replica>
+struct store_for<Value, Replica> {
+    static_assert(std::same_as<typename Value::replica_type, Replica>,
+                  "a map and its values name replicas by one type");
+    using type = count_shares<Value, Replica>;
+};
+
+template <class Value>
+struct innermost {
+    using type = Value;
+};
+template <class Key, class Value, class Replica>
+struct innermost<or_map<Key, Value, Replica>> : innermost<Value> {};
+
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+class or_map<Key, Value, Replica>::lent_value {
+public:
+    lent_value(or_map& map, const Key& key) : map_(&map), at_(map.state_.store().place_for(key)) {
+        auto& lent = detail::causal_access::state(value);
+        lent.store() = std::move(rows_type::edit(*at_));
+        lent.context = std::move(map.state_.context);
+    }
+    lent_value(const lent_value&) = delete;
+    lent_value& operator=(const lent_value&) = delete;
+    ~lent_value() {
+        auto& lent = detail::causal_access::state(value);
+        rows_type::edit(*at_) = std::move(lent.store());
+        map_->state_.store().settle(at_);
+        map_->state_.context = std::move(lent.context);
+        map_->state_.prepare_to_share_context();
+    }
+
+    void prepare(const or_map& delta, const value_store& changed) {
+        map_->state_.store().prepare(at_, delta.state_.context, changed);
+    }
+
+    Value value;
+
+private:
+    or_map* map_;
+    rows_type::place at_;
+};
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class F>
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica& r, const Key& key,
+                                                                  F& f, or_map& delta) {
+    typename rows_type::taken_type taken;
+    const auto told = delta.state_.store().place_for(key);
+    if (this->log() != nullptr) (void)taken.place_for(key);
+    {
+        const auto guard = refuse_changes();
+        lent_value lent(*this, key);
+        detail::lending<Value> work(lent.value, &r);
+        auto change = work.call(f);
+        if (this->loan().has_refused()) return crdt_errc::update_in_progress;
+        if (!change.has_value()) return change.error();
+        auto& changed = detail::causal_access::state(*change);
+        rows_type::edit(*told) = std::move(changed.store());
+        delta.state_.context = std::move(changed.context);
+        lent.prepare(delta, rows_type::read(*told));
+        delta.state_.store().settle(told);
+        if (auto* const log = this->log()) {
+            const auto out = taken.place_for(key);
+            rows_type::taken_type::edit(*out) = std::move(work.log().taken());
+            taken.settle(out);
+            log->note_all_of(work.log());
+            log->keep(std::move(taken));
+        }
+        work.keep();
+    }
+    return std::nullopt;
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class F>
+std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica& r, const Key& key,
+                                                                  F& f, or_map& delta) {
+    const auto event = this->next_event(r);
+    if (!event.has_value()) return event.error();
+    const auto found = this->state_.store().find_entry(key);
+    if constexpr (detail::has_journal<Value>) {
+        if (found != nullptr && rows_type::read(*found).entries().size() == 1)
+            detail::container_access::compact(rows_type::edit(*found).only_value());
+    }
+    const value_store none;
+    const value_store& rows = found == nullptr ? none : rows_type::read(*found);
+    Value value = value_of(rows);
+    if (const auto error = call(f, value)) return error;
+    if constexpr (detail::shareable<Value>) {
+        const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
+        detail::count_share<Value> share;
+        if (!detail::share_after<Value, Replica>(rows, own, r, value, share))
+            return crdt_errc::counter_overflow;
+        describe(key, own, *event, share, delta);
+        replace(key, found, own, *event, std::move(share), delta);
+    } else {
+
+        for (const auto& e : rows.entries()) {
+            if (!(e.value() <= value)) value.merge(e.value());
+        }
+        describe(key, rows, *event, value, delta);
+
+        detail::held<Value>&& own = std::move(value);
+        replace(key, found, rows, *event, std::move(own), delta);
+    }
+    return std::nullopt;
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+template <class V>
+void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found,
+                                          const value_store& old,
+                                          const causality::dot<Replica>& event, V&& value,
+                                          const or_map& delta) {
+
+    const auto& events = delta.state_.context;
+    typename rows_type::taken_type taken;
+    if (this->log() != nullptr && !old.is_empty()) taken.add(key, old);
+    typename rows_type::new_place own(this->state_.store(), key, found);
+    own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
+
+    if (auto* const log = this->log()) log->keep(std::move(taken));
+    own.store().replace(old, event, std::forward<V>(value));
+    this->know(event);
+}
+
+}
+
+template <class Key, class Value, class Replica>
+    requires(
+        coterie::crdt::detail::shareable<typename coterie::crdt::detail::innermost<Value>::type> &&
+        coterie::crdt::detail::is_store_encodable<
+            typename coterie::crdt::or_map<Key, Value, Replica>::store_type>)
+struct coterie::codec<coterie::crdt::or_map<Key, Value, Replica>>
+    : crdt::detail::counter_map_codec<crdt::or_map<Key, Value, Replica>,
+                                      typename crdt::detail::innermost<Value>::type> {};
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::or_map<T...>> : printed_as<printed_shape::crdt_map> {
+};
+
+// <coterie/core/detail/row_index.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+class row_index {
+public:
+    using row = std::uint64_t;
+
+    [[nodiscard]] bool is_built() const noexcept { return !slots_.empty(); }
+
+    [[nodiscard]] const hash_key& key() const noexcept { return key_; }
+
+    void reset(std::size_t rows) {
+        slots_.assign(2 * rows, empty);
+        key_ = default_hash_key();
+        used_ = 0;
+    }
+
+    [[nodiscard]] bool has_room(std::size_t more) const noexcept {
+        return used_ + more <= slots_.size() / 8 * 7;
+    }
+
+    void prefetch(std::uint64_t hash) const noexcept { detail::prefetch(&slots_[start(hash)]); }
+
+    template <class Property>
+    [[nodiscard]] std::optional<row> find(std::uint64_t hash, Property&& is_it) const {
+        const std::uint64_t tag = hash << 48;
+        for (std::size_t i = start(hash); slots_[i] != empty; i = after(i)) {
+            if (slots_[i] == erased || (slots_[i] & tag_mask) != tag) continue;
+            const row r = (slots_[i] & ~tag_mask) - bias;
+            if (is_it(r)) return r;
+        }
+        return std::nullopt;
+    }
+
+    template <class Equal>
+    std::optional<row> insert(std::uint64_t hash, row r, Equal&& is_equal) {
+        const std::uint64_t tag = hash << 48;
+        std::uint64_t* free = nullptr;
+        std::size_t i = start(hash);
+        for (; slots_[i] != empty; i = after(i)) {
+            if (slots_[i] == erased) {
+                if (free == nullptr) free = &slots_[i];
+            } else if ((slots_[i] & tag_mask) == tag) {
+                const row other = (slots_[i] & ~tag_mask) - bias;
+                if (is_equal(other)) return other;
+            }
+        }
+        if (free == nullptr) {
+            free = &slots_[i];
+            used_ += 1;
+        }
+        *free = tag | (r + bias);
+        return std::nullopt;
+    }
+
+    void replace(std::uint64_t hash, row before, row r) {
+        *slot_of(hash, before) = hash << 48 | (r + bias);
+    }
+
+    void erase(std::uint64_t hash, row r) { *slot_of(hash, r) = erased; }
+
+    [[nodiscard]] std::size_t bytes() const noexcept {
+        return slots_.capacity() * sizeof(std::uint64_t);
+    }
+
+private:
+    [[nodiscard]] std::uint64_t* slot_of(std::uint64_t hash, row r) {
+        const std::uint64_t entry = hash << 48 | (r + bias);
+        std::size_t i = start(hash);
+        while (slots_[i] != entry) i = after(i);
+        return &slots_[i];
+    }
+
+    static constexpr std::uint64_t tag_mask = ~std::uint64_t{0} << 48;
+    static constexpr std::uint64_t empty = 0, erased = 1, bias = 2;
+
+    [[nodiscard]] std::size_t start(std::uint64_t hash) const noexcept {
+        return static_cast<std::size_t>((hash >> 32) * slots_.size() >> 32);
+    }
+    [[nodiscard]] std::size_t after(std::size_t i) const noexcept {
+        return i + 1 == slots_.size() ? 0 : i + 1;
+    }
+
+    std::vector<std::uint64_t> slots_;
+    content_count used_;
+    hash_key key_;
+};
+
+}
+
 // <coterie/crdt/detail/run_codec.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -16776,8 +17205,7 @@ public:
         more.clear();
     }
 
-    void remove_lost(std::span<const dot<Replica>> seen, const dot_table& other,
-                     const dot_function<Replica>& f) {
+    void remove_lost(std::span<const dot<Replica>> seen, const dot_table& other, const auto& f) {
         for (const dot<Replica>& d : seen) {
             if (!other.is_alive(d) && erase(d)) f(d);
         }
@@ -16785,7 +17213,7 @@ public:
 
     void merge(const causal_context<Replica>& mine, const dot_table& other,
                const causal_context<Replica>& theirs) {
-        columns_.remove_lost(other.columns_, theirs, [this](row r) { remove_from_index(r); });
+        remove_lost_to(other.columns_, theirs);
         const std::size_t kept = rows();
         const auto added = columns_.add_since(mine, other.columns_);
         if (!added.empty()) index_added(added, rows() - kept);
@@ -16823,7 +17251,7 @@ public:
 
     private:
         friend class dot_table;
-        std::vector<std::pair<dot<Replica>, held<T>>> rows_;
+        coterie::detail::small_vector<std::pair<dot<Replica>, held<T>>, 0> rows_;
     };
     using taken_type = taken_rows;
 
@@ -16837,9 +17265,8 @@ public:
 
     void put_back(taken_type&& taken, const causal_context<Replica>& events) {
         if (!events.empty()) {
-            std::vector<dot<Replica>> found;
-            collect_alive(events, found);
-            for (const dot<Replica>& d : found) erase(d);
+            remove_lost_to({}, events);
+            trim();
         }
         for (auto& [d, x] : taken.rows_) {
             if (!events.contains(d) && !is_alive(d)) insert(d, std::move(x));
@@ -16988,6 +17415,11 @@ private:
              d != doubles_.end() && d->key.first == code; ++d) {
             if (detail::is_same_key(x, columns_.value_of(d->at)) && !f(d->at)) return;
         }
+    }
+
+    void remove_lost_to(const dot_columns<T, Replica>& other,
+                        const causal_context<Replica>& theirs) {
+        columns_.remove_lost(other, theirs, [this](row r) { remove_from_index(r); });
     }
 
     void remove_from_index(row r) {
@@ -17231,6 +17663,10 @@ private:
 
 }
 
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::or_set<T...>>
+    : printed_as_range<printed_shape::crdt_set> {};
+
 // <coterie/crdt/rw_set.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
 
@@ -17392,6 +17828,10 @@ private:
 };
 
 }
+
+template <class... T>
+struct coterie::detail::printer<coterie::crdt::rw_set<T...>> : printed_as<printed_shape::crdt_set> {
+};
 
 // <coterie/id/error.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id {
@@ -20210,6 +20650,15 @@ using renewable_lease = detail::basic_renewable_lease<coterie::detail::shared_by
 
 }
 
+template <>
+struct coterie::detail::printer<coterie::id::worker_lease> {
+    static void write(auto& out, const id::worker_lease& x) {
+        out("worker ", x.worker, ", fencing token ", x.fencing_token);
+        if (x.expires != decltype(x.expires)::max())
+            out(", until ", x.expires.time_since_epoch().count(), "ns");
+    }
+};
+
 // <coterie/id/detail/offered_leases.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
@@ -21702,6 +22151,11 @@ COTERIE_DETAIL_CONSTEXPR std::vector<expression> numbered_nodes(std::string_view
 
 }
 
+template <>
+struct coterie::detail::printer<coterie::quorum::expression> {
+    static void write(auto& out, const quorum::expression& x) { out(x.to_string()); }
+};
+
 // <coterie/quorum/cheapest.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
 
@@ -22660,6 +23114,20 @@ constexpr expected<level_verdict, level_errc> judge(std::span<const unsigned> re
 }
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::quorum::level_at> {
+    static void write(auto& out, const quorum::level_at& x) {
+        out(x.level, " in data centre ", x.datacenter);
+    }
+};
+
+template <>
+struct coterie::detail::printer<coterie::quorum::level_miss> {
+    static void write(auto& out, const quorum::level_miss& x) {
+        out("read ", x.read, " misses write ", x.write);
+    }
+};
 #include <charconv>
 
 // <coterie/quorum/detail/read_decimal.hpp>
@@ -22927,6 +23395,19 @@ private:
 };
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::quorum::count_of> {
+    static void write(auto& out, const quorum::count_of& x) { out(x.needed, " of ", x.nodes); }
+};
+
+template <class Rule>
+struct coterie::detail::printer<coterie::quorum::tally<Rule>> {
+    static void write(auto& out, const quorum::tally<Rule>& x) {
+        out(x.state(), ": answered ", x.answers(), ", failed ", x.failures(), ", pending ",
+            x.pending());
+    }
+};
 
 // <coterie/quorum/nrw.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -23319,6 +23800,15 @@ constexpr void finding::append_to(Out& out) const {
 
 }
 
+template <>
+struct coterie::detail::printer<coterie::quorum::findings> : printed_as_range<printed_shape::list> {
+};
+
+template <>
+struct coterie::detail::printer<coterie::quorum::nrw> {
+    static void write(auto& out, const quorum::nrw& x) { out("N=", x.n, ", R=", x.r, ", W=", x.w); }
+};
+
 // <coterie/quorum/detail/surviving.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum::detail {
 
@@ -23709,6 +24199,13 @@ COTERIE_DETAIL_CONSTEXPR expected<unsigned, expression_errc> resilience(const qu
 }
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::quorum::quorum_system> {
+    static void write(auto& out, const quorum::quorum_system& x) {
+        out("reads ", x.reads(), ", writes ", x.writes());
+    }
+};
 
 // <coterie/quorum/strategy.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::quorum {
@@ -26748,6 +27245,13 @@ struct gate_error {
 
 }
 
+template <class E>
+struct coterie::detail::printer<coterie::retry::gate_error<E>> {
+    static void write(auto& out, const retry::gate_error<E>& x) {
+        x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
+    }
+};
+
 // <coterie/retry/backoff.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
@@ -27539,6 +28043,17 @@ retry_environment(Clock&, Sleeper&, Random&, Rest&...)
 #endif
 
 }
+
+template <class E>
+struct coterie::detail::printer<coterie::retry::retry_error<E>> {
+    static void write(auto& out, const retry::retry_error<E>& x) {
+
+        if (x.attempts == 0) return out(x.reason, " before the first attempt");
+        put_error(out, x.error);
+        out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
+            x.may_be_done ? "; may be done)" : ")");
+    }
+};
 
 // <coterie/retry/call_record.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
@@ -31292,6 +31807,11 @@ struct coterie::codec<coterie::retry::producer_sequencer<Partition>> {
     }
 };
 
+template <>
+struct coterie::detail::printer<coterie::retry::sequence_number> {
+    static void write(auto& out, const retry::sequence_number& x) { out(x.epoch, ":", x.sequence); }
+};
+
 // <coterie/retry/watched_breaker.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
@@ -31368,98 +31888,26 @@ using atomic_watched_breaker =
 #include <ostream>
 #include <iterator>
 
-// <coterie/adapt/detail/text/compiler_names.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-constexpr std::string_view argument_in(std::string_view signature) {
-    signature.remove_suffix(1);
-    return signature.substr(signature.find("= ") + 2);
-}
-
-template <class T>
-constexpr auto spelling_of() {
-    return argument_in(__PRETTY_FUNCTION__);
-}
-template <auto Value>
-constexpr auto spelling_of() {
-    return argument_in(__PRETTY_FUNCTION__);
-}
-
-constexpr std::string_view name_in_library(std::string_view type) {
-    if (!type.starts_with("coterie::")) return {};
-    type.remove_prefix(9);
-
-    if (type.starts_with("v0")) type.remove_prefix(type.find("::") + 2);
-    const std::size_t open = type.find('<');
-    int depth = 0;
-    for (std::size_t i = open; i < type.size(); ++i) {
-        depth += type[i] == '<' ? 1 : type[i] == '>' ? -1 : 0;
-
-        if (depth == 0 && i + 1 != type.size()) return type;
-    }
-    return type.substr(0, open);
-}
-
-template <class T>
-inline constexpr std::string_view library_name = name_in_library(spelling_of<T>());
-
-template <std::size_t Size>
-struct name_literal {
-    char text[Size]{};
-
-    consteval name_literal(const char (&literal)[Size]) {
-        for (std::size_t i = 0; i < Size; ++i) text[i] = literal[i];
-    }
-};
-
-template <class T, name_literal... Names>
-concept library_type = ((library_name<T> == std::string_view(Names.text)) || ...);
-
-template <class E>
-concept scoped_enum = std::is_enum_v<E> && !std::is_convertible_v<E, std::underlying_type_t<E>>;
-
-template <class E>
-    requires scoped_enum<E>
-std::string_view enumerator_name(E e) {
-    constexpr std::size_t count = std::is_same_v<std::underlying_type_t<E>, bool> ? 2 : 64;
-    const auto spelling = [e]<std::size_t... I>(std::index_sequence<I...>) {
-        static constexpr std::string_view all[] = {spelling_of<static_cast<E>(I)>()...};
-        std::string_view found;
-        ((found = e == static_cast<E>(I) ? all[I] : found), ...);
-        return found;
-    }(std::make_index_sequence<count>());
-
-    const std::size_t end = spelling.find_last_of(":)");
-    if (end == std::string_view::npos || spelling[end] == ')') return {};
-    return spelling.substr(end + 1);
-}
-
-}
-
 // <coterie/adapt/detail/text/crdt_content.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
 template <class T>
-concept crdt_map = library_type<T, "crdt::lww_map", "crdt::or_map">;
+concept crdt_map = has_shape<T, printed_shape::crdt_map>;
 
 template <class T>
-concept crdt_set =
-    library_type<T, "crdt::g_set", "crdt::two_phase_set", "crdt::or_set", "crdt::rw_set">;
+concept crdt_set = has_shape<T, printed_shape::crdt_set>;
 
-template <library_type<"crdt::g_counter", "crdt::pn_counter", "crdt::bounded_counter",
-                       "crdt::lww_register", "crdt::max_register", "crdt::min_register",
-                       "replication::last_writer_wins">
-              T>
+template <has_shape<printed_shape::crdt_value> T>
 auto crdt_content(const T& x) {
     return x.value();
 }
 
-template <library_type<"crdt::ew_flag", "crdt::dw_flag"> T>
+template <has_shape<printed_shape::crdt_flag> T>
 bool crdt_content(const T& x) {
     return x.is_enabled();
 }
 
-template <library_type<"crdt::mv_register", "replication::siblings"> T>
+template <has_shape<printed_shape::crdt_values> T>
 auto crdt_content(const T& x) {
     return x.values();
 }
@@ -31487,6 +31935,47 @@ concept library_crdt = crdt_map<T> || crdt_set<T> || crdt_cell<T> || crdt_fields
 
 }
 
+// <coterie/adapt/detail/text/enum_names.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+constexpr std::string_view argument_in(std::string_view signature) {
+    signature.remove_suffix(1);
+    return signature.substr(signature.find("= ") + 2);
+}
+
+template <class T>
+constexpr auto spelling_of() {
+    return argument_in(__PRETTY_FUNCTION__);
+}
+template <auto Value>
+constexpr auto spelling_of() {
+    return argument_in(__PRETTY_FUNCTION__);
+}
+
+template <class E>
+concept scoped_enum = std::is_enum_v<E> && !std::is_convertible_v<E, std::underlying_type_t<E>>;
+
+template <class E>
+concept library_enum = scoped_enum<E> && spelling_of<E>().starts_with("coterie::");
+
+template <class E>
+    requires scoped_enum<E>
+std::string_view enumerator_name(E e) {
+    constexpr std::size_t count = std::is_same_v<std::underlying_type_t<E>, bool> ? 2 : 64;
+    const auto spelling = [e]<std::size_t... I>(std::index_sequence<I...>) {
+        static constexpr std::string_view all[] = {spelling_of<static_cast<E>(I)>()...};
+        std::string_view found;
+        ((found = e == static_cast<E>(I) ? all[I] : found), ...);
+        return found;
+    }(std::make_index_sequence<count>());
+
+    const std::size_t end = spelling.find_last_of(":)");
+    if (end == std::string_view::npos || spelling[end] == ')') return {};
+    return spelling.substr(end + 1);
+}
+
+}
+
 // <coterie/adapt/detail/text/value_text.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
@@ -31510,17 +31999,17 @@ private:
 };
 
 template <class T>
-concept library_value = (!library_name<T>.empty() || crdt_fields<T>) && !text_form<T> &&
-                        requires(text_writer& out, const T& x) { put_value_text(out, x); };
+concept library_value =
+    !text_form<T> && requires(text_writer& out, const T& x) { put_value_text(out, x); };
 
 template <class T>
 concept printable_value = text_form<T> || library_value<T>;
 
 template <class T>
-concept formatted_as_range = library_type<T, "crdt::g_set", "crdt::or_set", "quorum::findings">;
+concept formatted_as_range = printer<T>::is_range;
 
 template <class T>
-concept printable_part = requires(text_writer& out, const T& x) { put_element_text(out, x); };
+concept printable_part = can_print<text_writer, T>;
 
 template <class Range>
 using element_of = std::remove_cvref_t<decltype(*std::declval<const Range&>().begin())>;
@@ -31606,22 +32095,19 @@ void put_enum(text_writer& out, E e) {
     name.empty() ? out(+static_cast<std::underlying_type_t<E>>(e)) : out(name);
 }
 
-template <class E>
-    requires scoped_enum<E>
+template <library_enum E>
 void put_value_text(text_writer& out, E e) {
     put_enum(out, e);
 }
 
-template <crdt_set T>
-    requires printable_part<element_of<T>>
+template <class T>
+    requires(crdt_set<T> || has_shape<T, printed_shape::list>) && printable_part<element_of<T>>
 void put_value_text(text_writer& out, const T& x) {
     put_list(out, x);
 }
 
 template <class T>
-    requires(crdt_map<T> ||
-             library_type<T, "causality::version_vector", "causality::vector_clock">) &&
-            printable_part<element_of<T>>
+    requires(crdt_map<T> || has_shape<T, printed_shape::map>) && printable_part<element_of<T>>
 void put_value_text(text_writer& out, const T& x) {
     put_map(out, x);
 }
@@ -31653,113 +32139,10 @@ void put_value_text(text_writer& out, const T& x) {
     out("}");
 }
 
-template <library_type<"replication::lattice_value"> T>
-    requires printable_part<std::remove_cvref_t<decltype(std::declval<T>().state())>>
+template <class T>
+    requires requires(text_writer& out, const T& x) { printer<T>::write(out, x); }
 void put_value_text(text_writer& out, const T& x) {
-    out(x.state());
-}
-
-template <library_type<"causality::dot"> T>
-    requires printable_part<decltype(T::replica)>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.replica, ":", x.counter);
-}
-
-template <library_type<"causality::dot_range"> T>
-    requires printable_part<decltype(T::replica)>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.replica, ":", x.first);
-    if (x.last != x.first) out("-", x.last);
-}
-
-template <library_type<"causality::causal_context"> T>
-    requires printable_part<typename T::range>
-void put_value_text(text_writer& out, const T& x) {
-    out("{");
-    const char* separator = "";
-    x.for_each_range([&](const auto& range) { out(std::exchange(separator, ", "), range); });
-    out("}");
-}
-
-template <library_type<"causality::dotted_version_vector_set"> T>
-    requires printable_part<decltype(std::declval<T>().values())> &&
-             printable_part<typename T::context_type>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.values(), " at ", x.context());
-}
-
-template <library_type<"causality::lamport_timestamp"> T>
-    requires printable_part<decltype(T::replica)>
-void put_value_text(text_writer& out, const T& x) {
-    out(x.time, "@", x.replica);
-}
-
-void put_value_text(text_writer& out, const library_type<"causality::lamport_clock"> auto& x) {
-    out(x.time());
-}
-
-void put_value_text(text_writer& out, const library_type<"causality::clock_interval"> auto& x) {
-    out("[", x.earliest.time_since_epoch().count(), "ns, ", x.latest.time_since_epoch().count(),
-        "ns] ", x.status);
-}
-
-void put_value_text(text_writer& out, const library_type<"causality::clock_error_bound"> auto& x) {
-    out(x.status, ", max_error=", x.max_error.count(),
-        "ns, drift_per_second=", x.drift_per_second.count(), "ns");
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::nrw"> auto& x) {
-    out("N=", x.n, ", R=", x.r, ", W=", x.w);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::count_of"> auto& x) {
-    out(x.needed, " of ", x.nodes);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::level_at"> auto& x) {
-    out(x.level, " in data centre ", x.datacenter);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::level_miss"> auto& x) {
-    out("read ", x.read, " misses write ", x.write);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::findings"> auto& x) {
-    put_list(out, x);
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::expression"> auto& x) {
-    out(x.to_string());
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::quorum_system"> auto& x) {
-    out("reads ", x.reads(), ", writes ", x.writes());
-}
-
-void put_value_text(text_writer& out, const library_type<"quorum::tally"> auto& x) {
-    out(x.state(), ": answered ", x.answers(), ", failed ", x.failures(), ", pending ",
-        x.pending());
-}
-
-void put_value_text(text_writer& out, const library_type<"id::worker_lease"> auto& x) {
-    out("worker ", x.worker, ", fencing token ", x.fencing_token);
-    if (x.expires != decltype(x.expires)::max())
-        out(", until ", x.expires.time_since_epoch().count(), "ns");
-}
-
-void put_value_text(text_writer& out, const library_type<"placement::node"> auto& x) {
-    out(x.name, " (weight ", x.weight);
-    if (!x.zone.empty()) out(", zone ", x.zone);
-    if (!x.rack.empty()) out(", rack ", x.rack);
-    out(")");
-}
-
-void put_value_text(text_writer& out, const library_type<"placement::moved_range"> auto& x) {
-    out("[", x.first, ", ", x.last, "] from node ", x.from, " to node ", x.to);
-}
-
-void put_value_text(text_writer& out, const library_type<"retry::sequence_number"> auto& x) {
-    out(x.epoch, ":", x.sequence);
+    printer<T>::write(out, x);
 }
 
 template <class E>
@@ -31777,18 +32160,6 @@ void put_error(text_writer& out, const E& e) {
     } else {
         out("error");
     }
-}
-
-void put_value_text(text_writer& out, const library_type<"retry::retry_error"> auto& x) {
-
-    if (x.attempts == 0) return out(x.reason, " before the first attempt");
-    put_error(out, x.error);
-    out(" (", x.reason, " after ", x.attempts, x.attempts == 1 ? " attempt" : " attempts",
-        x.may_be_done ? "; may be done)" : ")");
-}
-
-void put_value_text(text_writer& out, const library_type<"retry::gate_error"> auto& x) {
-    x.error.has_value() ? put_error(out, *x.error) : out("refused: ", x.refused_by);
 }
 
 }
@@ -32026,8 +32397,7 @@ template <class Gates = retry::pipeline<>, retry::budget Budget = retry::no_budg
           retry::observer Observer = retry::no_observer>
 struct retry_options {
 
-    retry::deadline
-        until{};
+    retry::deadline until{};
 
     Gates gates = Gates();
 
@@ -38110,13 +38480,13 @@ COTERIE_DETAIL_DECL void disk::crash(content& c) {
 
 COTERIE_DETAIL_DECL disk::content* disk::draw_durable(std::string_view path) {
     const std::string prefix = std::string(path) + '/';
-    std::vector<content*> found;
+    std::vector<file_id> found;
     for (const auto& [name, id] : durable_names_)
         if ((name == path || name.starts_with(prefix)) && !contents_.at(id).durable.empty())
-            found.push_back(&contents_.at(id));
+            found.push_back(id);
     if (found.empty()) return nullptr;
-    if (found.size() == 1) return found.front();
-    return found[static_cast<std::size_t>(uniform_below(random_, found.size()))];
+    if (found.size() == 1) return &contents_.at(found.front());
+    return &contents_.at(found[static_cast<std::size_t>(uniform_below(random_, found.size()))]);
 }
 
 COTERIE_DETAIL_DECL void disk::corrupt(std::string_view path) {
@@ -38233,7 +38603,6 @@ public:
             node& self;
             steady_time when;
             timer_id timer{};
-
             detail::anchor in_timer{};
 
             ~awaiter() {
@@ -38280,6 +38649,7 @@ private:
 
     void start();
     void crash();
+    void end_program();
     void halt(node_state how);
     void resume();
     [[nodiscard]] bool is_up() const noexcept { return state_ == node_state::up && !doomed_; }
@@ -38306,8 +38676,8 @@ private:
     node_clock clock_;
     rng random_;
     sim::disk disk_;
-    callback<detail::program*(node&)> make_program_;
-    detail::program* program_ = nullptr;
+    callback<std::unique_ptr<detail::program>(node&)> make_program_;
+    std::unique_ptr<detail::program> program_;
     node_state state_ = node_state::down;
     std::uint64_t incarnation_ = 0;
     bool running_ = false;
@@ -38404,7 +38774,15 @@ inline node_environment node::environment() noexcept { return node_environment(*
 
 #if COTERIE_DETAIL_DEFINITIONS
 
-COTERIE_DETAIL_DECL node::~node() { delete program_; }
+COTERIE_DETAIL_DECL node::~node() = default;
+
+COTERIE_DETAIL_DECL void node::end_program() {
+    program_.reset();
+    deadlines_.clear();
+    cancelled_ = 0;
+
+    std::exchange(timers_, {});
+}
 
 COTERIE_DETAIL_DECL wall_time node::wall_now() const noexcept {
     return clock_.wall(events_->now());
@@ -38426,11 +38804,7 @@ COTERIE_DETAIL_DECL void node::crash() {
     events_->tell(trace::trace_kind::crash, id_, {});
 
     running_ = true;
-    delete std::exchange(program_, nullptr);
-    deadlines_.clear();
-    cancelled_ = 0;
-
-    std::exchange(timers_, {});
+    end_program();
     running_ = doomed_ = false;
     disk_.crash();
     for (const detail::event& e : std::exchange(unsent_, {})) e.target->on_event(e.token);
@@ -38667,7 +39041,7 @@ private:
     friend class nemesis;
 
     trace::node_id add_machine(std::string_view name,
-                               callback<detail::program*(node&)> make_program);
+                               callback<std::unique_ptr<detail::program>(node&)> make_program);
     void forget(const detail::any_network& c);
     void on_event(std::uint64_t token) override;
     void tell_links();
@@ -38678,7 +39052,7 @@ private:
     wall_time start_;
     detail::world_events events_;
     detail::slot_table<callback<void()>> callbacks_;
-    std::vector<node*> nodes_;
+    std::vector<std::unique_ptr<node>> nodes_;
     std::vector<detail::any_network*> networks_;
     sim::links links_;
 
@@ -38720,6 +39094,11 @@ private:
     Object object_;
 };
 
+template <class Object, class... Arguments>
+std::unique_ptr<program> make_program(Arguments&&... arguments) {
+    return std::unique_ptr<program>(new program_of<Object>(std::forward<Arguments>(arguments)...));
+}
+
 }
 
 template <class Program, class... Arguments>
@@ -38727,32 +39106,29 @@ template <class Program, class... Arguments>
 trace::node_id world::add(std::string_view name, Arguments&&... arguments) {
     using kept = std::tuple<Arguments...>;
     return add_machine(
-        name,
-        [kept =
-             kept(std::forward<Arguments>(arguments)...)](node& self) mutable -> detail::program* {
+        name, [kept = kept(std::forward<Arguments>(arguments)...)](node& self) mutable {
             return std::apply(
-                [&](auto&... each) { return new detail::program_of<Program>(self, each...); },
-                kept);
+                [&](auto&... each) { return detail::make_program<Program>(self, each...); }, kept);
         });
 }
 
 template <std::invocable<node&> Start>
 trace::node_id world::add(std::string_view name, Start start) {
     using result = std::invoke_result_t<Start&, node&>;
-    return add_machine(name, [start = std::move(start)](node& self) mutable -> detail::program* {
+    return add_machine(name, [start = std::move(start)](node& self) mutable {
         if constexpr (std::is_void_v<result>) {
             start(self);
 
-            return new detail::program_of<nothing>();
+            return detail::make_program<nothing>();
         } else {
-            return new detail::program_of<result>(start(self));
+            return detail::make_program<result>(start(self));
         }
     });
 }
 
 template <class T>
 T* world::program(trace::node_id id) {
-    detail::program* const p = at(id).program_;
+    detail::program* const p = at(id).program_.get();
     if (p == nullptr) return nullptr;
     COTERIE_ASSERT(coterie::detail::is_tag_of<T>(p->type()));
     return static_cast<T*>(p->object());
@@ -38784,7 +39160,12 @@ bool world::run_until(Condition condition, std::chrono::nanoseconds limit) {
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL world::~world() {
-    for (node* n : nodes_) delete n;
+
+    for (const auto& n : nodes_) {
+        n->end_program();
+        n->make_program_.reset();
+    }
+    nodes_.clear();
     for (detail::any_network* n : networks_) n->on_end_of_world();
 }
 
@@ -38792,19 +39173,19 @@ COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
     std::erase(networks_, &c);
     events_.forget(c);
     const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
-    for (node* n : nodes_) {
+    for (const auto& n : nodes_) {
         std::erase_if(n->deferred_, is_its);
         std::erase_if(n->unsent_, is_its);
     }
 }
 
 COTERIE_DETAIL_DECL trace::node_id world::add_machine(
-    std::string_view name, callback<detail::program*(node&)> make_program) {
+    std::string_view name, callback<std::unique_ptr<detail::program>(node&)> make_program) {
     const trace::node_id id = node_count();
     const auto hours = std::chrono::hours(uniform_between(clocks_random_, 1, 10'000));
     const node_clock clock(wall_now() - now().time_since_epoch(), steady_time(hours));
-    node* const n = new node(*this, events_, id, name, clock, seed());
-    nodes_.push_back(n);
+    nodes_.push_back(std::unique_ptr<node>(new node(*this, events_, id, name, clock, seed())));
+    node* const n = nodes_.back().get();
     disciplines_.push_back(0);
     links_.set_node_count(node_count());
     if (recorder() != nullptr) recorder()->name_node(id, name);
@@ -38816,7 +39197,7 @@ COTERIE_DETAIL_DECL trace::node_id world::add_machine(
 
 COTERIE_DETAIL_DECL std::optional<trace::node_id> world::find(
     std::string_view name) const noexcept {
-    for (const node* n : nodes_)
+    for (const auto& n : nodes_)
         if (n->name() == name) return n->id();
     return {};
 }
@@ -38944,7 +39325,7 @@ COTERIE_DETAIL_DECL void world::release_held(trace::node_id from, trace::node_id
 COTERIE_DETAIL_DECL void world::record_to(trace::trace* recorder) {
     events_.record_to(recorder);
     if (recorder == nullptr) return;
-    for (const node* n : nodes_) recorder->name_node(n->id(), n->name());
+    for (const auto& n : nodes_) recorder->name_node(n->id(), n->name());
 }
 
 COTERIE_DETAIL_DECL void world::tell_links() {
@@ -41882,7 +42263,6 @@ struct call_error {
     call_errc code = call_errc::failed;
 
     bool is_indeterminate = false;
-
     std::optional<Cause> cause{};
     std::string reason{};
 
@@ -42014,11 +42394,7 @@ protected:
 
     call_front() = default;
 
-    template <class Call, class Token>
-    auto make_call(Call call, saturated_nanoseconds timeout, Token&& token) const {
-        const auto& front = static_cast<const Front&>(*this);
-        return front.start_call(std::move(call), timeout, std::forward<Token>(token));
-    }
+    [[nodiscard]] const Front& front() const noexcept { return static_cast<const Front&>(*this); }
 };
 
 template <class P, class Front>
@@ -42041,7 +42417,6 @@ struct calls_of<P, Front> {
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
 struct host_timer {
-
     steady_time when{};
     std::uint64_t serial = 0;
 
@@ -42061,7 +42436,8 @@ class any_hosted;
 
 class any_call {
 public:
-    any_call() = default;
+    any_call(std::optional<steady_time> deadline, bool is_polled, bool ends_at_stop) noexcept
+        : deadline_(deadline), is_polled_(is_polled), ends_at_stop_(ends_at_stop) {}
     any_call(const any_call&) = delete;
     any_call& operator=(const any_call&) = delete;
     virtual ~any_call() = default;
@@ -42072,19 +42448,34 @@ public:
 
     virtual next_step take(const void* event) = 0;
     [[nodiscard]] virtual bool has_succeeded() const noexcept = 0;
-    [[nodiscard]] virtual bool ends_at_stop() const noexcept = 0;
     virtual abandoned abandon() = 0;
 
     virtual void fail(call_errc code, bool may_be_sent, const std::string& reason) = 0;
 
     virtual void complete() = 0;
+
+private:
+    friend class call_table;
+
+    std::optional<steady_time> deadline_;
+    bool is_polled_;
+    bool ends_at_stop_;
+    call_id id_;
+    host_timer timer_;
 };
 
 class call_table {
 public:
+
+    using owned_call = std::unique_ptr<any_call>;
+
     call_table(host& on, any_hosted& owner) noexcept;
 
-    call_id begin(any_call* call, std::optional<steady_time> deadline);
+    call_id begin(owned_call& call);
+
+    call_id begin_detached(owned_call call);
+
+    void carry_out();
 
     bool respond(const responses& to, const void* event);
     bool cancel(call_id id);
@@ -42102,21 +42493,8 @@ public:
     int beginnings = 0;
 
 private:
-    struct entry {
-        entry(any_call* owned, std::optional<steady_time> until) noexcept
-            : call(owned), deadline(until) {}
-        entry(const entry&) = delete;
-        entry& operator=(const entry&) = delete;
-        ~entry() { delete call; }
 
-        any_call*
-            call;
-        std::optional<steady_time> deadline;
-        host_timer timer;
-    };
-    using entries = std::map<call_id, entry>;
-
-    using taken_call = entries::node_type;
+    using entries = std::map<call_id, owned_call>;
 
     static constexpr std::chrono::milliseconds poll_interval{10};
 
@@ -42125,20 +42503,25 @@ private:
     [[nodiscard]] static bool is_polled(call_id id) noexcept {
         return id.series == static_cast<std::uint8_t>(call_series::polled);
     }
-    void wait(taken_call taken, call_id awaited);
+    void wait(owned_call&& call, call_id awaited);
+    owned_call take_out(entries::iterator at);
     void on_timer(call_id id);
-    taken_call give_up(entries::iterator at, call_errc why);
-    void retire(taken_call& taken);
-    void complete(taken_call taken);
-    void defer(taken_call taken, std::chrono::nanoseconds delay);
+    owned_call give_up(entries::iterator at, call_errc why);
+    void retire(const any_call& call);
+    void complete(owned_call call);
+    void defer(owned_call&& call, std::chrono::nanoseconds delay);
 
     host* host_;
     any_hosted* owner_;
     entries waiting_;
-    std::vector<taken_call> deferred_;
+    std::vector<owned_call> deferred_;
 
     std::map<std::uint64_t, call_id> moved_;
 };
+
+template <class Hosted, class Call, class Done>
+call_table::owned_call make_call(Hosted* hosted, Call call, std::optional<steady_time> deadline,
+                                 Done done);
 
 }
 
@@ -43306,7 +43689,7 @@ private:
     expected<void, error> write_records();
     expected<void, error> write_part(snapshot& s);
 
-    any_record_log* log_;
+    std::unique_ptr<any_record_log> log_;
     group waiting_;
     group under_way_;
     std::size_t appended_ = 0;
@@ -43429,7 +43812,7 @@ COTERIE_DETAIL_DECL persist_token group_commit::finish() {
 COTERIE_DETAIL_DECL group_commit::group_commit(any_record_log* log) noexcept
     : log_(log), last_(log->next() - 1), durable_(last_), covered_(log->covered()) {}
 
-COTERIE_DETAIL_DECL group_commit::~group_commit() { delete log_; }
+COTERIE_DETAIL_DECL group_commit::~group_commit() = default;
 
 #endif
 
@@ -43511,15 +43894,8 @@ COTERIE_DETAIL_DECL host_error storage_error(const record_log_error& why) {
 }
 
 COTERIE_DETAIL_DECL void host_status::append_to(std::string& out) const {
-    append_field(out, "sent", sent);
-    append_field(out, "received", received);
-    append_field(out, "unknown_protocol", unknown_protocol);
-    append_field(out, "undecodable", undecodable);
-    append_field(out, "refused", refused);
-    append_field(out, "overloaded", overloaded);
-    append_field(out, "groups", groups);
-    append_field(out, "is_disk_full", is_disk_full);
-    append_field(out, "exceptions", exceptions);
+    COTERIE_DETAIL_APPEND_FIELDS(out, sent, received, unknown_protocol, undecodable, refused,
+                                 overloaded, groups, is_disk_full, exceptions);
 }
 
 #endif
@@ -43567,8 +43943,8 @@ protected:
 
     host* host_;
     std::string name_;
-    group_commit* log_ = nullptr;
     call_table calls_;
+    std::unique_ptr<group_commit> log_;
     persist_token durable_ = 0;
     bool is_torn_ = false;
 
@@ -43579,6 +43955,10 @@ private:
     friend host_access;
 
     virtual void step(callback<void()> work) = 0;
+
+    virtual void prepare_call() = 0;
+    virtual void tear_unless_intact() = 0;
+    virtual void carry_out() = 0;
     virtual void wake() = 0;
     virtual void receive(const std::string& from, channel via, reader& r) = 0;
     virtual void persisted(persist_token token) = 0;
@@ -43599,7 +43979,7 @@ private:
 
     static constexpr std::size_t most_versions = 4096;
 
-    std::map<std::string, std::size_t, std::less<>> versions_;
+    std::map<std::string, std::uint8_t, std::less<>> versions_;
     turn turn_;
     const type_tag* type_;
     std::optional<record_log_error> problem_;
@@ -43646,8 +44026,6 @@ public:
 
 private:
     friend host;
-    friend detail::call_access;
-    friend detail::call_front<hosted>;
     friend typename detail::requests_of<P, hosted>::type;
     template <class Hosted, class Call, class Done>
     friend class detail::typed_call;
@@ -43700,14 +44078,15 @@ private:
 
     template <class Work>
     void guard(Work&& work);
-    void tear_unless_intact();
+    void tear_unless_intact() override;
+    void prepare_call() override;
 
     template <class Call>
-    call_id start_call(Call what, saturated_nanoseconds timeout,
-                       callback<void(typename Call::result)> done) const {
+    friend call_id start_call(const hosted& front, Call what, saturated_nanoseconds timeout,
+                              callback<void(typename Call::result)> done) {
 
-        auto& self = const_cast<hosted&>(*this);
-        return self.call_once(std::move(what), saturating_add(now(), timeout),
+        auto& self = const_cast<hosted&>(front);
+        return self.call_once(std::move(what), saturating_add(self.now(), timeout),
                               [done = std::move(done)](typename Call::result result) mutable {
                                   if (done) done(std::move(result));
                               });
@@ -43716,10 +44095,7 @@ private:
     template <class Call, class Done>
     call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
 
-    template <class Call, class Done>
-    call_id begin_call(Call what, std::optional<steady_time> deadline, Done done);
-
-    void carry_out();
+    void carry_out() override;
     void send_and_tell();
     void persist();
     void send(const outgoing<std::string, message>& m);
@@ -43864,7 +44240,7 @@ protected:
 
     template <class Use>
     void hash_replicas(Use use) {
-        for (detail::any_hosted* p : protocols_)
+        for (const auto& p : protocols_)
             if (const auto hash = p->hash_replica()) use(p->name(), *hash);
     }
 
@@ -43972,7 +44348,7 @@ private:
     void run_timers(steady_time time);
     void wake_protocols(steady_time time);
     [[nodiscard]] std::optional<host_error> check_name(std::string_view protocol_name) const;
-    void adopt(detail::any_hosted* p);
+    void adopt(std::unique_ptr<detail::any_hosted> owned);
     [[nodiscard]] host_traits traits_for(std::string_view protocol_name, group_commit* log,
                                          const detail::type_tag& type) const;
     void store(detail::any_hosted& p);
@@ -43988,7 +44364,7 @@ private:
     std::uint64_t boot_;
     rng random_;
     host_status status_;
-    std::vector<detail::any_hosted*> protocols_;
+    std::vector<std::unique_ptr<detail::any_hosted>> protocols_;
 
     std::map<std::string, std::size_t, std::less<>> places_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
@@ -44000,7 +44376,7 @@ private:
     std::uint64_t last_call_ = 0;
     callback_slot<const std::string&> peer_handler_;
     std::optional<steady_time> alarm_;
-    detail::host_observer* observer_ = nullptr;
+    std::unique_ptr<detail::host_observer> observer_;
 
     std::vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
@@ -44019,34 +44395,102 @@ private:
 
 }
 
-// <coterie/core/detail/counted_scope.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-class counted_scope {
-public:
-    explicit counted_scope(int& count) noexcept : count_(&count) { ++count; }
-    counted_scope(const counted_scope&) = delete;
-    counted_scope& operator=(const counted_scope&) = delete;
-    ~counted_scope() { --*count_; }
-
-private:
-    int* count_;
-};
-
-}
-
 // <coterie/core/impl/call_table.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class Hosted, class Call, class Done>
+class typed_call final : public any_call {
+public:
+    typed_call(Hosted* hosted, Call call, std::optional<steady_time> deadline, Done done)
+        : any_call(deadline, is_polled, Call::ends_at_stop),
+          hosted_(hosted),
+          call_(std::move(call)),
+          done_(std::move(done)) {}
+
+    next_step advance() override {
+        if constexpr (is_polled) {
+            return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
+        } else {
+            auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
+            if (!number.has_value()) return conclude(unexpected(std::move(number.error())));
+            request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
+            return request_;
+        }
+    }
+
+    next_step take([[maybe_unused]] const void* event) override {
+        if constexpr (is_polled)
+            return request_;
+        else
+            return conclude(
+                call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
+    }
+
+    [[nodiscard]] bool has_succeeded() const noexcept override {
+        return result_.has_value() && result_->has_value();
+    }
+
+    abandoned abandon() override {
+        auto& protocol = hosted_->protocol_;
+        const std::uint64_t number = request_.number;
+        if (!is_polled && request_ == call_id()) return abandoned::never_sent;
+        if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
+            return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
+        else
+            return is_polled ? abandoned::forgotten : abandoned::in_flight;
+    }
+
+    void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
+        error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
+
+        if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
+        if constexpr (requires { call_.awaited(); }) {
+            if (code == call_errc::timed_out) why.reason = call_.awaited();
+        }
+        result_.emplace(unexpect, std::move(why));
+    }
+
+    void complete() override {
+        if (result_.has_value()) done_(*std::move(result_));
+    }
+
+private:
+    using error = typename Call::error;
+    using result = typename Call::result;
+    static constexpr bool is_polled = Call::series == call_series::polled;
+
+    next_step conclude(std::optional<result> found) {
+        if (!found.has_value()) return request_;
+        const result& outcome = result_.emplace(*std::move(found));
+        if constexpr (requires { call_.can_retry(outcome.error()); }) {
+            if (!outcome.has_value() && call_.can_retry(outcome.error())) return request_ = {};
+        }
+        return std::nullopt;
+    }
+
+    Hosted* hosted_;
+    Call call_;
+    Done done_;
+    call_id request_;
+    std::optional<result> result_;
+};
+
+template <class Hosted, class Call, class Done>
+call_table::owned_call make_call(Hosted* hosted, Call call, std::optional<steady_time> deadline,
+                                 Done done) {
+    return call_table::owned_call(
+        new typed_call<Hosted, Call, Done>(hosted, std::move(call), deadline, std::move(done)));
+}
 
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL call_table::call_table(host& on, any_hosted& owner) noexcept
     : host_(&on), owner_(&owner) {}
 
-COTERIE_DETAIL_DECL call_id call_table::begin(any_call* call, std::optional<steady_time> deadline) {
+COTERIE_DETAIL_DECL call_id call_table::begin(owned_call& call) {
+    owner_->prepare_call();
     const std::uint64_t serial = ++host_->last_call_;
-    taken_call taken =
-        waiting_.extract(waiting_.try_emplace({.serial = serial}, call, deadline).first);
+    const std::optional<steady_time> deadline = call->deadline_;
     any_call::next_step awaited;
     if (host_->stop_reason_.has_value()) {
         call->fail(call_errc::stopped, false, *host_->stop_reason_);
@@ -44058,30 +44502,54 @@ COTERIE_DETAIL_DECL call_id call_table::begin(any_call* call, std::optional<stea
         awaited = call->advance();
     }
     if (!awaited.has_value()) {
-        defer(std::move(taken),
-              call->has_succeeded() ? std::chrono::milliseconds(0) : refusal_delay);
+        const auto delay = call->has_succeeded() ? std::chrono::milliseconds(0) : refusal_delay;
+        defer(std::move(call), delay);
         return {};
     }
     awaited->serial = serial;
-    taken.key() = *awaited;
-    wait(std::move(taken), *awaited);
+    call->id_ = *awaited;
+    wait(std::move(call), *awaited);
     return *awaited;
 }
 
-COTERIE_DETAIL_DECL void call_table::wait(taken_call taken, call_id awaited) {
-    const call_id id{awaited.series, awaited.number, taken.key().serial};
-    if (std::exchange(taken.key(), id) != id) moved_[id.serial] = id;
-    entry& e = taken.mapped();
-    host_->cancel_timer(e.timer);
-    steady_time wake_at = e.deadline.value_or(steady_time::max());
+COTERIE_DETAIL_DECL call_id call_table::begin_detached(owned_call call) {
+    const counted_scope inside(host_->protocols_on_stack_);
+    const auto fail = [&] {
+        const std::string what = current_exception_text();
+        host_->keep_exception();
+        owner_->tear_unless_intact();
+        if (call == nullptr) return;
+
+        call->fail(call_errc::exception, owner_->is_torn_ || call->is_polled_, what);
+        call->complete();
+    };
+    call_id id;
+    try_catch([&] { id = begin(call); }, fail);
+    return id;
+}
+
+COTERIE_DETAIL_DECL void call_table::carry_out() { owner_->carry_out(); }
+
+COTERIE_DETAIL_DECL void call_table::wait(owned_call&& call, call_id awaited) {
+    const call_id id{awaited.series, awaited.number, call->id_.serial};
+    if (call->id_ != id) moved_[id.serial] = id;
+    call->id_ = id;
+    host_->cancel_timer(call->timer_);
+    steady_time wake_at = call->deadline_.value_or(steady_time::max());
     if (is_polled(id)) {
 
         const auto slowdown = static_cast<std::int64_t>(1 + waiting_.size() / 1'000);
         wake_at = std::min(wake_at, saturating_add(host_->now(), slowdown * poll_interval));
     }
     if (wake_at != steady_time::max())
-        e.timer = host_->set_timer(wake_at, [this, id] { on_timer(id); });
-    waiting_.insert(std::move(taken));
+        call->timer_ = host_->set_timer(wake_at, [this, id] { on_timer(id); });
+    waiting_[id] = std::move(call);
+}
+
+COTERIE_DETAIL_DECL auto call_table::take_out(entries::iterator at) -> owned_call {
+    owned_call call = std::move(at->second);
+    waiting_.erase(at);
+    return call;
 }
 
 COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* event) {
@@ -44094,8 +44562,7 @@ COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* ev
         id = at->first;
         if (id.series != series || id.number > to.last) break;
         if (id.serial > last_serial) continue;
-        taken_call taken = waiting_.extract(at);
-        any_call* const call = taken.mapped().call;
+        owned_call call = take_out(at);
         any_call::next_step awaited;
         const auto fail = [&] {
             call->fail(call_errc::exception, true, current_exception_text());
@@ -44105,9 +44572,9 @@ COTERIE_DETAIL_DECL bool call_table::respond(const responses& to, const void* ev
 
         is_taken = is_taken || !awaited.has_value() || is_polled(*awaited);
         if (awaited.has_value())
-            wait(std::move(taken), *awaited);
+            wait(std::move(call), *awaited);
         else if (call != nullptr)
-            complete(std::move(taken));
+            complete(std::move(call));
     }
     return is_taken && !to.is_shared;
 }
@@ -44116,89 +44583,92 @@ COTERIE_DETAIL_DECL void call_table::on_timer(call_id id) {
 
     const auto at = waiting_.find(id);
     if (at == waiting_.end()) return;
-    taken_call taken;
+    owned_call call;
     owner_->step([&] {
-        if (at->second.deadline <= host_->now())
-            taken = give_up(at, call_errc::timed_out);
-        else if (const any_call::next_step awaited = at->second.call->advance())
-            wait(waiting_.extract(at), *awaited);
+        if (at->second->deadline_ <= host_->now())
+            call = give_up(at, call_errc::timed_out);
+        else if (const any_call::next_step awaited = at->second->advance())
+            wait(take_out(at), *awaited);
         else
-            taken = waiting_.extract(at);
+            call = take_out(at);
     });
-    if (!taken.empty()) complete(std::move(taken));
+    if (call != nullptr) complete(std::move(call));
 }
 
 COTERIE_DETAIL_DECL bool call_table::cancel(call_id id) {
     const auto moved = moved_.find(id.serial);
     const auto at = waiting_.find(moved == moved_.end() ? id : moved->second);
-    if (at == waiting_.end() || at->second.call == nullptr) return false;
+    if (at == waiting_.end() || at->second == nullptr) return false;
 
     const counted_scope inside(beginnings);
     owner_->step([&] { defer(give_up(at, call_errc::cancelled), {}); });
     return true;
 }
 
-COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> taken_call {
+COTERIE_DETAIL_DECL auto call_table::give_up(entries::iterator at, call_errc why) -> owned_call {
     const call_id id = at->first;
-    const abandoned outcome = at->second.call->abandon();
+    const abandoned outcome = at->second->abandon();
     const std::string reason = why == call_errc::stopped ? host::stopped_text : "";
-    at->second.call->fail(why, outcome != abandoned::never_sent, reason);
-    taken_call taken = waiting_.extract(at);
+    at->second->fail(why, outcome != abandoned::never_sent, reason);
+    owned_call call = take_out(at);
 
-    if (outcome == abandoned::in_flight) waiting_.try_emplace(id, nullptr, std::nullopt);
-    return taken;
+    if (outcome == abandoned::in_flight) waiting_[id] = nullptr;
+    return call;
 }
 
 COTERIE_DETAIL_DECL bool call_table::has_callers() const noexcept {
     for (const auto& [id, waiting] : waiting_)
-        if (waiting.call != nullptr) return true;
+        if (waiting != nullptr) return true;
     return false;
 }
 
 COTERIE_DETAIL_DECL void call_table::give_up_waits() {
     for (auto next = waiting_.begin(); next != waiting_.end();) {
         const auto at = next++;
-        if (at->second.call != nullptr && at->second.call->ends_at_stop())
+        if (at->second != nullptr && at->second->ends_at_stop_)
             defer(give_up(at, call_errc::stopped), {});
     }
 }
 
 COTERIE_DETAIL_DECL void call_table::stop() {
     for (auto at = waiting_.begin(); at != waiting_.end(); at = waiting_.begin()) {
-        taken_call taken = waiting_.extract(at);
-        if (taken.mapped().call == nullptr) continue;
-        taken.mapped().call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
-        deferred_.push_back(std::move(taken));
+        owned_call call = take_out(at);
+        if (call == nullptr) continue;
+        call->fail(call_errc::stopped, true, host_->stop_reason_.value_or(""));
+        deferred_.push_back(std::move(call));
     }
     if (beginnings > 0) return host_->defer_calls(*owner_, {});
     complete_deferred();
 }
 
 COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
-    std::erase_if(waiting_, [](const auto& w) { return !w.second.deadline.has_value(); });
-    std::erase_if(deferred_, [](const taken_call& t) { return !t.mapped().deadline.has_value(); });
+    const auto has_no_deadline = [](const owned_call& call) {
+        return call == nullptr || !call->deadline_.has_value();
+    };
+    std::erase_if(waiting_, [&](const auto& entry) { return has_no_deadline(entry.second); });
+    std::erase_if(deferred_, has_no_deadline);
 }
 
-COTERIE_DETAIL_DECL void call_table::retire(taken_call& taken) {
-    host_->cancel_timer(taken.mapped().timer);
-    moved_.erase(taken.key().serial);
+COTERIE_DETAIL_DECL void call_table::retire(const any_call& call) {
+    host_->cancel_timer(call.timer_);
+    moved_.erase(call.id_.serial);
 }
 
-COTERIE_DETAIL_DECL void call_table::complete(taken_call taken) {
-    if (beginnings > 0) return defer(std::move(taken), {});
-    retire(taken);
-    host_->run_guarded([&] { taken.mapped().call->complete(); });
+COTERIE_DETAIL_DECL void call_table::complete(owned_call call) {
+    if (beginnings > 0) return defer(std::move(call), {});
+    retire(*call);
+    host_->run_guarded([&] { call->complete(); });
 }
 
-COTERIE_DETAIL_DECL void call_table::defer(taken_call taken, std::chrono::nanoseconds delay) {
-    retire(taken);
-    deferred_.push_back(std::move(taken));
+COTERIE_DETAIL_DECL void call_table::defer(owned_call&& call, std::chrono::nanoseconds delay) {
+    retire(*call);
+    deferred_.push_back(std::move(call));
     if (deferred_.size() == 1) host_->defer_calls(*owner_, delay);
 }
 
 COTERIE_DETAIL_DECL void call_table::complete_deferred() {
-    for (const taken_call& taken : std::exchange(deferred_, {}))
-        host_->run_guarded([&] { taken.mapped().call->complete(); });
+    for (const owned_call& call : std::exchange(deferred_, {}))
+        host_->run_guarded([&] { call->complete(); });
 }
 
 #endif
@@ -44253,7 +44723,7 @@ COTERIE_DETAIL_DECL void host::report_failure() {
 }
 
 COTERIE_DETAIL_DECL void host::halt_in_destructor() {
-    for (detail::any_hosted* p : protocols_) p->calls_.drop_released_forms();
+    for (const auto& p : protocols_) p->calls_.drop_released_forms();
     if (is_halted_)
         complete_deferred_calls();
     else
@@ -44407,7 +44877,7 @@ COTERIE_DETAIL_DECL steady_time host::end_of_stage() const {
 }
 
 COTERIE_DETAIL_DECL std::string host::find_calls_in_flight() const {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (p->calls_.has_callers()) return p->name() + ": calls are in flight";
     return {};
 }
@@ -44439,34 +44909,29 @@ template <hostable_protocol P>
 expected<hosted<P>*, host_error> host::add(std::string_view protocol_name, P p) {
     assert_own_thread();
     if (auto bad = check_name(protocol_name)) return unexpected(*std::move(bad));
-    group_commit* log = nullptr;
+    std::unique_ptr<group_commit> log;
     if constexpr (persistent_protocol<P>) {
         const auto opened = open_log(std::string(protocol_name));
         constexpr bool runs_in_memory = requires { requires !P::needs_storage; };
         if (opened.has_value()) {
-            log = new group_commit(*opened);
+            log = std::make_unique<group_commit>(*opened);
         } else if (!runs_in_memory || opened.error().code != host_errc::no_storage) {
             return unexpected(opened.error());
         }
     }
     if constexpr (requires { p.run_on(host_traits()); }) {
-        const host_traits told = traits_for(protocol_name, log, detail::tag_of<P>);
-        detail::on_exception([&] { p.run_on(told); }, [&] { delete log; });
+        const host_traits told = traits_for(protocol_name, log.get(), detail::tag_of<P>);
+        p.run_on(told);
     }
-    auto* const added = detail::on_exception(
-        [&] { return new hosted<P>(*this, std::string(protocol_name), std::move(p)); },
-        [&] { delete log; });
-    added->log_ = log;
+    std::unique_ptr<detail::any_hosted> owned(
+        new hosted<P>(*this, std::string(protocol_name), std::move(p)));
+    auto* const added = static_cast<hosted<P>*>(owned.get());
+    added->log_ = std::move(log);
     if constexpr (persistent_protocol<P>) {
-
-        auto bad = detail::on_exception([&] { return added->recover(); }, [&] { delete added; });
-        if (bad.has_value()) {
-            delete added;
-            return unexpected(*std::move(bad));
-        }
+        if (auto bad = added->recover()) return unexpected(*std::move(bad));
     }
     if constexpr (requires { requires P::gossips_addresses; }) expect_address_gossip();
-    adopt(added);
+    adopt(std::move(owned));
     return added;
 }
 
@@ -44489,10 +44954,7 @@ bool host::runs(std::string_view protocol_name) const {
 COTERIE_DETAIL_DECL host::host(std::string name, std::uint64_t boot, rng random)
     : name_(std::move(name)), boot_(boot), random_(random) {}
 
-COTERIE_DETAIL_DECL host::~host() {
-    end_protocols();
-    delete observer_;
-}
+COTERIE_DETAIL_DECL host::~host() { end_protocols(); }
 
 COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
     std::string_view protocol_name) const {
@@ -44503,9 +44965,10 @@ COTERIE_DETAIL_DECL std::optional<host_error> host::check_name(
     return std::nullopt;
 }
 
-COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
+COTERIE_DETAIL_DECL void host::adopt(std::unique_ptr<detail::any_hosted> owned) {
+    detail::any_hosted* const p = owned.get();
     p->turn_ = {steady_time::min(), protocols_.size()};
-    protocols_.push_back(p);
+    protocols_.push_back(std::move(owned));
     places_[p->name_] = p->turn_.second;
     deadlines_.emplace(p->turn_, p);
     arm();
@@ -44513,7 +44976,7 @@ COTERIE_DETAIL_DECL void host::adopt(detail::any_hosted* p) {
 
 COTERIE_DETAIL_DECL host_status host::status() const noexcept {
     host_status all = status_;
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (const auto& why = p->problem_;
             why.has_value() && (detail::found_no_room(*why) || can_repeat(why->code)))
             all.is_disk_full = true;
@@ -44521,7 +44984,7 @@ COTERIE_DETAIL_DECL host_status host::status() const noexcept {
 }
 
 COTERIE_DETAIL_DECL std::string host::storage_problem() const {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (const auto& why = p->problem_; why.has_value()) return to_string(*why);
     return {};
 }
@@ -44530,7 +44993,7 @@ COTERIE_DETAIL_DECL std::string host::status_text() const {
     std::string text = "host ";
     status().append_to(text);
     append_status(text);
-    for (const detail::any_hosted* p : protocols_) {
+    for (const auto& p : protocols_) {
         ((text += '\n') += p->name_) += ' ';
         p->append_status(text);
     }
@@ -44549,34 +45012,33 @@ COTERIE_DETAIL_DECL host_traits host::traits_for(std::string_view protocol_name,
     if (log != nullptr) told.max_record = less(log->log().max_record_bytes(), 1);
     told.node = name_;
     told.has_storage = log != nullptr;
-    for (const detail::any_hosted* other : protocols_)
-        told.instance += detail::is_same_type(type, *other->type_);
+    for (const auto& other : protocols_) told.instance += detail::is_same_type(type, *other->type_);
     return told;
 }
 
 COTERIE_DETAIL_DECL detail::any_hosted* host::find_any(
     std::string_view protocol_name) const noexcept {
     const auto found = places_.find(protocol_name);
-    return found == places_.end() ? nullptr : protocols_[found->second];
+    return found == places_.end() ? nullptr : protocols_[found->second].get();
 }
 
 COTERIE_DETAIL_DECL void host::end_protocols() noexcept {
     places_.clear();
     deadlines_.clear();
     deferring_.clear();
-    for (detail::any_hosted* p : std::exchange(protocols_, {})) delete p;
+    for (auto& p : std::exchange(protocols_, {})) p.reset();
 
     std::exchange(timers_, {});
 }
 
 COTERIE_DETAIL_DECL bool host::is_durable() const noexcept {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (p->log_ != nullptr && !p->log_->is_idle()) return false;
     return true;
 }
 
 COTERIE_DETAIL_DECL bool host::is_flushed() const {
-    for (const detail::any_hosted* p : protocols_)
+    for (const auto& p : protocols_)
         if (!p->is_flushed()) return false;
     return true;
 }
@@ -44684,87 +45146,6 @@ COTERIE_DETAIL_DECL void host::arm() {
 
 }
 
-// <coterie/core/detail/typed_call.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class Hosted, class Call, class Done>
-class typed_call final : public any_call {
-public:
-    typed_call(Hosted& hosted, Call call, Done done)
-        : hosted_(&hosted), call_(std::move(call)), done_(std::move(done)) {}
-
-    next_step advance() override {
-        if constexpr (is_polled) {
-            return conclude(call_.poll(hosted_->protocol_, hosted_->now(), hosted_->out_));
-        } else {
-            auto number = call_.begin(hosted_->protocol_, hosted_->now(), hosted_->out_);
-            if (!number.has_value()) return conclude(unexpected(std::move(number.error())));
-            request_ = {.series = static_cast<std::uint8_t>(Call::series), .number = *number};
-            return request_;
-        }
-    }
-
-    next_step take([[maybe_unused]] const void* event) override {
-        if constexpr (is_polled)
-            return request_;
-        else
-            return conclude(
-                call_.take(*hosted_, *static_cast<const typename Hosted::event*>(event)));
-    }
-
-    [[nodiscard]] bool has_succeeded() const noexcept override {
-        return result_.has_value() && result_->has_value();
-    }
-
-    [[nodiscard]] bool ends_at_stop() const noexcept override { return Call::ends_at_stop; }
-
-    abandoned abandon() override {
-        auto& protocol = hosted_->protocol_;
-        const std::uint64_t number = request_.number;
-        if (!is_polled && request_ == call_id()) return abandoned::never_sent;
-        if constexpr (requires { call_.abandon(protocol, number, hosted_->now(), hosted_->out_); })
-            return call_.abandon(protocol, number, hosted_->now(), hosted_->out_);
-        else
-            return is_polled ? abandoned::forgotten : abandoned::in_flight;
-    }
-
-    void fail(call_errc code, bool may_be_sent, const std::string& reason) override {
-        error why{.code = code, .is_indeterminate = may_be_sent && Call::writes, .reason = reason};
-
-        if (code == call_errc::timed_out && result_.has_value()) why.cause = result_->error().cause;
-        if constexpr (requires { call_.awaited(); }) {
-            if (code == call_errc::timed_out) why.reason = call_.awaited();
-        }
-        result_.emplace(unexpect, std::move(why));
-    }
-
-    void complete() override {
-        if (result_.has_value()) done_(*std::move(result_));
-    }
-
-private:
-    using error = typename Call::error;
-    using result = typename Call::result;
-    static constexpr bool is_polled = Call::series == call_series::polled;
-
-    next_step conclude(std::optional<result> found) {
-        if (!found.has_value()) return request_;
-        const result& outcome = result_.emplace(*std::move(found));
-        if constexpr (requires { call_.can_retry(outcome.error()); }) {
-            if (!outcome.has_value() && call_.can_retry(outcome.error())) return request_ = {};
-        }
-        return std::nullopt;
-    }
-
-    Hosted* hosted_;
-    Call call_;
-    Done done_;
-    call_id request_;
-    std::optional<result> result_;
-};
-
-}
-
 // <coterie/core/impl/hosted_calls.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -44849,15 +45230,12 @@ void hosted<P>::met(const std::string& peer) {
 }
 
 template <hostable_protocol P>
-template <class Call, class Done>
-call_id hosted<P>::begin_call(Call what, std::optional<steady_time> deadline, Done done) {
+void hosted<P>::prepare_call() {
+    start();
 
     if constexpr (is_persistent) {
         if (out_.snapshot.has_value()) guard([this] { persist(); });
     }
-    return calls_.begin(
-        new detail::typed_call<hosted, Call, Done>(*this, std::move(what), std::move(done)),
-        deadline);
 }
 
 template <hostable_protocol P>
@@ -44865,9 +45243,9 @@ template <class Call, class Done>
 call_id hosted<P>::call_once(Call what, std::optional<steady_time> deadline, Done done) {
     host_->assert_own_thread();
     const detail::counted_scope beginning(calls_.beginnings);
-    return call([&](P&, steady_time, output&) {
-        return begin_call(std::move(what), deadline, std::move(done));
-    });
+    detail::call_table::owned_call made =
+        detail::make_call(this, std::move(what), deadline, std::move(done));
+    return call([&](P&, steady_time, output&) { return calls_.begin(made); });
 }
 
 inline steady_time detail::any_hosted::now() const { return host_->now(); }
@@ -44878,7 +45256,7 @@ COTERIE_DETAIL_DECL detail::any_hosted::any_hosted(host& on, std::string name,
                                                    const type_tag* type) noexcept
     : host_(&on), name_(std::move(name)), calls_(on, *this), type_(type) {}
 
-COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() { delete log_; }
+COTERIE_DETAIL_DECL detail::any_hosted::~any_hosted() = default;
 
 COTERIE_DETAIL_DECL bool detail::any_hosted::cancel(call_id id) {
     host_->assert_own_thread();
@@ -45030,7 +45408,7 @@ COTERIE_DETAIL_DECL void host::change_stream(const std::string& peer, stream_sta
 COTERIE_DETAIL_DECL std::uint8_t detail::any_hosted::version_of_peer(const std::string& peer,
                                                                      std::uint8_t oldest) const {
     const auto known = versions_.find(peer);
-    return known == versions_.end() ? oldest : static_cast<std::uint8_t>(known->second);
+    return known == versions_.end() ? oldest : known->second;
 }
 
 COTERIE_DETAIL_DECL void detail::any_hosted::set_version_of_peer(const std::string& peer,
@@ -45542,9 +45920,7 @@ struct host_limits {
 namespace detail {
 
 struct host_packet {
-
     std::vector<std::byte> bytes{};
-
     std::string label{};
     std::uint64_t boot = 0;
     std::uint64_t stream = 0;
@@ -45579,8 +45955,7 @@ private:
     host_limits limits_;
     network<detail::host_packet> datagrams_;
     network<detail::host_packet> streams_;
-
-    std::map<std::string, std::size_t, std::less<>> ids_;
+    std::map<std::string, trace::node_id, std::less<>> ids_;
 };
 
 class host final : public coterie::host {
@@ -45672,8 +46047,7 @@ private:
 #if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL std::optional<trace::node_id> host_network::find(std::string_view name) {
-    if (const auto known = ids_.find(name); known != ids_.end())
-        return static_cast<trace::node_id>(known->second);
+    if (const auto known = ids_.find(name); known != ids_.end()) return known->second;
     const std::optional<trace::node_id> id = world_->find(name);
     if (id.has_value()) ids_[world_->at(*id).name()] = *id;
     return id;
@@ -45905,7 +46279,6 @@ struct procedures {
     callback<void(node&, bool is_leaving, callback<void(bool)> done)> stop{};
 
     callback<bool(const fault&)> allows{};
-
     std::chrono::nanoseconds stop_limit = std::chrono::seconds(5);
 
     std::size_t max_running = 1;
@@ -50206,7 +50579,6 @@ enum class backup_errc : std::uint8_t {
 
 struct backup_error {
     backup_errc code;
-
     std::string detail{};
 
     void append_to(std::string& out) const {
@@ -50670,10 +51042,8 @@ public:
             invalid
         };
         kind what = kind::incomplete;
-
         std::vector<row_change> rows{};
         std::vector<std::byte> header{};
-
     };
 
     [[nodiscard]] std::uint64_t end() const noexcept { return end_; }
@@ -51129,8 +51499,8 @@ inline expected<flexible_quorums, configuration_errc> read_rules(const configura
     if (!elections.has_value()) return unexpected(elections.error());
     const auto commits = read_rule(c.commit_rule, c.voters);
     if (!commits.has_value()) return unexpected(commits.error());
-    for (const quorum::expression& other : {*elections, *commits}) {
-        const auto meet = check_meeting(*elections, other);
+    for (const quorum::expression* other : {&*elections, &*commits}) {
+        const auto meet = check_meeting(*elections, *other);
         if (!meet.has_value()) return unexpected(meet.error());
     }
     return flexible_quorums{*elections, *commits};
@@ -51555,7 +51925,7 @@ public:
         begin_ = bytes_ = 0;
     }
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(std::uint64_t last, std::size_t bytes) {
+    void add(std::uint64_t last, std::size_t bytes) {
         if (begin_ > 0 && sent_.size() == sent_.capacity()) {
             sent_.erase(sent_.begin(), sent_.begin() + static_cast<std::ptrdiff_t>(begin_));
             begin_ = 0;
@@ -51570,7 +51940,7 @@ public:
         bytes_ += bytes;
     }
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void answered(std::uint64_t last) noexcept {
+    void answered(std::uint64_t last) noexcept {
         while (begin_ < sent_.size() && sent_[begin_].last <= last) bytes_ -= sent_[begin_++].bytes;
         if (begin_ == sent_.size()) clear();
     }
@@ -51607,7 +51977,6 @@ struct leadership_offer {
 }
 
 struct peer_progress {
-
     std::string name{};
     std::uint64_t disk = 0;
     bool is_learner = false;
@@ -51823,7 +52192,6 @@ struct raft_event {
 
     kind what{};
     std::uint64_t index = 0;
-
     std::string node{};
 
     friend bool operator==(const raft_event&, const raft_event&) = default;
@@ -51889,18 +52257,10 @@ struct raft_status {
 
 COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
     append_field(out, "role", std::string_view(describe(role)));
-    append_field(out, "term", term);
-    append_field(out, "leader", leader);
-    append_field(out, "committed", committed);
-    append_field(out, "applied", applied);
-    append_field(out, "first", first);
-    append_field(out, "last", last);
-    append_field(out, "durable", durable);
-    append_field(out, "members", members);
+    COTERIE_DETAIL_APPEND_FIELDS(out, term, leader, committed, applied, first, last, durable,
+                                 members);
     if (role == raft_role::leader) {
-        append_field(out, "has_quorum", has_quorum);
-        append_field(out, "has_lease", has_lease);
-        append_field(out, "uncommitted_bytes", uncommitted_bytes);
+        COTERIE_DETAIL_APPEND_FIELDS(out, has_quorum, has_lease, uncommitted_bytes);
         std::string lags;
         for (const follower_status& f : followers)
             lags += (lags.empty() ? "" : " ") + f.node + ':' + std::to_string(f.lag);
@@ -51912,21 +52272,16 @@ COTERIE_DETAIL_DECL void raft_status::append_to(std::string& out) const {
                     (sent.empty() ? "" : " ") + f.node + ':' + std::to_string(f.snapshot_received);
         if (!sent.empty()) append_field(out, "snapshot_sent", sent);
     }
-    append_field(out, "elections", elections);
-    append_field(out, "refused_messages", refused_messages);
-    append_field(out, "refused_proposals", refused_proposals);
-    append_field(out, "too_large_snapshots", too_large_snapshots);
-    append_field(out, "snapshots_installed", snapshots_installed);
-    append_field(out, "cluster_id", cluster_id);
-    append_field(out, "is_hibernating", is_hibernating);
+    COTERIE_DETAIL_APPEND_FIELDS(out, elections, refused_messages, refused_proposals,
+                                 too_large_snapshots, snapshots_installed, cluster_id,
+                                 is_hibernating);
     if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     std::string names;
     for (const std::string& name : awaited) names += (names.empty() ? "" : " ") + name;
     if (!names.empty()) append_field(out, "awaited", names);
     if (is_removed) append_field(out, "is_removed", is_removed);
     if (machine_version == 0) return;
-    append_field(out, "machine_version", machine_version);
-    append_field(out, "cluster_version", cluster_version);
+    COTERIE_DETAIL_APPEND_FIELDS(out, machine_version, cluster_version);
 }
 
 #endif
@@ -52441,502 +52796,26 @@ struct replica_tasks {
         all.swap(other.all);
         return *this;
     }
-    ~replica_tasks() {
-        for (const replica_task<R>* task : all) delete task;
-    }
+    ~replica_tasks() = default;
 
-    [[gnu::noinline]] void settle(R& r, steady_time now, typename R::output& out) {
-        std::erase_if(all, [&](replica_task<R>* task) {
-            if (task->settle(r, now, out)) return false;
-            delete task;
-            return true;
-        });
+    void settle(R& r, steady_time now, typename R::output& out) {
+        for (auto at = all.begin(); at != all.end();) {
+            const bool goes_on = (*at)->settle(r, now, out);
+            at = goes_on ? at + 1 : all.erase(at);
+        }
     }
     [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
-        for (replica_task<R>* task : all)
-            if (task->number == number && !task->is_cancelled) return task;
+        for (const auto& task : all)
+            if (task->number == number && !task->is_cancelled) return task.get();
         return nullptr;
     }
 
-    std::vector<replica_task<R>*> all;
+    std::vector<std::unique_ptr<replica_task<R>>> all;
 };
 
 }
 
 }
-
-// <coterie/consensus/detail/number_cursor.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
-
-class write_cursor {
-public:
-    explicit write_cursor(std::byte* buffer) noexcept : begin_(buffer), at_(buffer) {}
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void varint(std::uint64_t value) noexcept {
-        for (; value >= 0x80; value >>= 7) *at_++ = static_cast<std::byte>(value | 0x80);
-        *at_++ = static_cast<std::byte>(value);
-    }
-    template <coterie::detail::wire_word T>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void fixed(T value) noexcept {
-        coterie::detail::store<std::endian::little>(value, at_);
-        at_ += sizeof(T);
-    }
-    [[nodiscard]] std::span<const std::byte> bytes() const noexcept { return {begin_, at_}; }
-
-private:
-    std::byte* begin_;
-    std::byte* at_;
-};
-
-class read_cursor {
-public:
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] explicit read_cursor(reader& r) noexcept : r_(&r) {
-        restart();
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t varint() noexcept {
-        const std::byte* at = at_;
-        if (at != end_) [[likely]] {
-            auto value = std::to_integer<std::uint64_t>(*at++);
-            if (value < 0x80) return advance(at), value;
-
-#ifdef __GNUC__
-#pragma GCC unroll 3
-#endif
-            for (unsigned shift = 7; shift < 28; shift += 7) {
-                if (at == end_) break;
-                const auto byte = std::to_integer<std::uint64_t>(*at++) - 1;
-                value += byte << shift;
-                if (byte < 0x7F) return advance(at), value;
-                if (byte > 0xFF) break;
-            }
-        }
-        return by_reader([](reader& r) { return r.varint(); });
-    }
-    template <coterie::detail::wire_word T>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] T fixed() noexcept {
-        if (remaining() < sizeof(T)) [[unlikely]]
-            return by_reader([](reader& r) { return r.fixed<T>(); });
-        advance(at_ + sizeof(T));
-        return coterie::detail::load<T, std::endian::little>(last_);
-    }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t count(std::size_t min_size) noexcept {
-        const std::uint64_t number = varint();
-        if (number == 0) return 0;
-        if (number > r_->limits().max_elements) return fail(decode_errc::limit_exceeded), 0;
-        if (number > remaining() / min_size) return fail(decode_errc::truncated), 0;
-        return static_cast<std::size_t>(number);
-    }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void fail(decode_errc code) noexcept {
-        (void)by_reader([code](reader& r) { return r.fail(code), 0; });
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] reader& finish() noexcept {
-        return catch_up(*r_, last_, at_, end_);
-    }
-
-private:
-    [[nodiscard]] std::size_t remaining() const noexcept {
-        return static_cast<std::size_t>(end_ - at_);
-    }
-    void advance(const std::byte* to) noexcept {
-        last_ = at_;
-        at_ = to;
-    }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void restart() noexcept {
-        last_ = at_ = r_->read_since(r_->offset()).data();
-        end_ = r_->ok() ? at_ + r_->remaining() : at_;
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static reader& catch_up(reader& r, const std::byte* last,
-                                                             const std::byte* at,
-                                                             const std::byte* end) noexcept {
-        if (last == at) return r;
-        (void)r.raw(r.remaining() - static_cast<std::size_t>(end - last));
-        (void)r.raw(static_cast<std::size_t>(at - last));
-        return r;
-    }
-    template <class Read>
-    [[gnu::noinline, gnu::flatten]] static auto read_at(reader& r, const std::byte* last,
-                                                        const std::byte* at, const std::byte* end,
-                                                        Read read) noexcept {
-        return read(catch_up(r, last, at, end));
-    }
-    template <class Read>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] std::invoke_result_t<Read, reader&> by_reader(
-        Read read) noexcept {
-        const auto value = read_at(*r_, last_, at_, end_, read);
-        restart();
-        return value;
-    }
-
-    reader* r_;
-    const std::byte* last_ = nullptr;
-    const std::byte* at_ = nullptr;
-    const std::byte* end_ = nullptr;
-};
-
-}
-
-// <coterie/consensus/entry_run.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
-
-enum class entry_kind : std::uint8_t {
-    command,
-    nothing,
-    members,
-};
-
-inline constexpr std::uint64_t max_index = std::uint64_t{1} << 62;
-
-struct entry_mark {
-    std::uint64_t index = 0;
-    std::uint64_t term = 0;
-    entry_kind kind = entry_kind::command;
-
-    configuration members{};
-
-    friend bool operator==(const entry_mark&, const entry_mark&) = default;
-};
-
-namespace detail {
-
-template <class Command>
-concept plain_command = std::is_trivially_copyable_v<Command> && sizeof(Command) <= 64;
-
-COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
-COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count);
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark) {
-    marks.push_back(mark);
-}
-
-COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count) {
-    marks.erase(marks.begin(), marks.begin() + static_cast<std::ptrdiff_t>(count));
-}
-
-#endif
-
-}
-
-template <class Command>
-class entry_run {
-public:
-
-    [[nodiscard]] std::uint64_t first() const noexcept { return first_; }
-
-    [[nodiscard]] std::uint64_t next() const noexcept { return first_ + commands_.size(); }
-    [[nodiscard]] std::size_t size() const noexcept { return commands_.size(); }
-    [[nodiscard]] bool empty() const noexcept { return commands_.empty(); }
-
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_at(
-        std::uint64_t index) const noexcept {
-        if (marks_.empty()) return term_;
-        if (marks_.back().index <= index) return marks_.back().term;
-        const std::size_t after = search_marks(index);
-        return after == 0 ? term_ : marks_[after - 1].term;
-    }
-
-    [[nodiscard]] entry_kind kind_at(std::uint64_t index) const noexcept {
-        const std::size_t after = marks_until(index);
-        const bool is_marked = after > 0 && marks_[after - 1].index == index;
-        return is_marked ? marks_[after - 1].kind : entry_kind::command;
-    }
-
-    [[nodiscard]] const Command& command_at(std::uint64_t index) const noexcept {
-        return commands_[static_cast<std::size_t>(index - first_)];
-    }
-
-    [[nodiscard]] std::span<const Command> commands() const noexcept { return commands_; }
-
-    [[nodiscard]] std::uint64_t first_after(std::uint64_t term) const noexcept {
-        if (!empty() && term_ > term) return first_;
-        const auto later =
-            std::upper_bound(marks_.begin(), marks_.end(), term,
-                             [](std::uint64_t t, const entry_mark& m) { return t < m.term; });
-        return later == marks_.end() ? next() : later->index;
-    }
-
-    [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
-
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t marks_until(
-        std::uint64_t index) const noexcept {
-        if (marks_.empty() || marks_.back().index <= index) return marks_.size();
-        return search_marks(index);
-    }
-
-    [[nodiscard]] std::size_t memory() const noexcept {
-        return commands_.capacity() * sizeof(Command) + marks_.capacity() * sizeof(entry_mark);
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void begin_at(std::uint64_t first) noexcept {
-        first_ = first;
-        commands_.clear();
-        if (!marks_.empty()) clear_marks();
-    }
-
-    void push(std::uint64_t term, Command command) {
-        if (empty()) term_ = term;
-        if (term != last_term()) begin_term(term);
-        commands_.push_back(std::move(command));
-    }
-
-    void push_all(std::uint64_t term, std::span<const Command> commands) {
-        if (empty()) term_ = term;
-        if (term != last_term()) begin_term(term);
-        add_commands(commands);
-    }
-
-    void push_nothing(std::uint64_t term) {
-        push_mark({.index = next(), .term = term, .kind = entry_kind::nothing});
-    }
-
-    void push_members(std::uint64_t term, configuration members) {
-        entry_mark m{.index = next(), .term = term, .kind = entry_kind::members};
-        m.members = std::move(members);
-        push_mark(m);
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void append(const entry_run& from, std::uint64_t begin,
-                                                        std::uint64_t end);
-
-    void truncate(std::uint64_t next) noexcept;
-
-    void drop_before(std::uint64_t index);
-
-    friend bool operator==(const entry_run&, const entry_run&) = default;
-
-private:
-    friend codec<entry_run>;
-
-    [[gnu::noinline]] void append_marks(const entry_run& from, std::uint64_t begin,
-                                        std::uint64_t end);
-    [[gnu::noinline]] void begin_term(std::uint64_t term) {
-        detail::add_mark(marks_, {.index = next(), .term = term});
-    }
-    [[gnu::noinline]] void clear_marks() noexcept { marks_.clear(); }
-    [[nodiscard, gnu::noinline]] std::size_t search_marks(std::uint64_t index) const noexcept {
-        const auto after =
-            std::upper_bound(marks_.begin(), marks_.end(), index,
-                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
-        return static_cast<std::size_t>(after - marks_.begin());
-    }
-
-    [[gnu::flatten]] void add_commands(std::span<const Command> commands) {
-        if constexpr (detail::plain_command<Command>)
-            if (commands.size() == 1 && commands_.size() != commands_.capacity())
-                return commands_.push_back(commands.front());
-        insert_commands(commands);
-    }
-    [[gnu::noinline]] void insert_commands(std::span<const Command> commands) {
-        commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
-    }
-
-    [[nodiscard]] std::uint64_t last_term() const noexcept {
-        return marks_.empty() ? term_ : marks_.back().term;
-    }
-    void push_mark(const entry_mark& m) {
-        if (empty()) term_ = m.term;
-        detail::add_mark(marks_, m);
-        commands_.emplace_back();
-    }
-
-    std::uint64_t first_ = 1;
-    std::uint64_t term_ = 0;
-    std::vector<Command> commands_;
-    std::vector<entry_mark> marks_;
-};
-
-template <class Command>
-void entry_run<Command>::append(const entry_run& from, std::uint64_t begin, std::uint64_t end) {
-    if (begin == end) return;
-    if (empty()) first_ = begin;
-    COTERIE_ASSERT(begin == next() && begin >= from.first_ && end <= from.next());
-    if (!from.marks_.empty() && from.marks_.back().index >= begin)
-        append_marks(from, begin, end);
-    else if (empty())
-        term_ = from.last_term();
-    else if (from.last_term() != last_term())
-        begin_term(from.last_term());
-    add_commands(
-        {from.commands_.data() + (begin - from.first_), static_cast<std::size_t>(end - begin)});
-}
-
-template <class Command>
-void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin,
-                                      std::uint64_t end) {
-    if (empty()) term_ = from.term_at(begin);
-    std::size_t next = from.marks_until(begin - 1);
-    if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
-        detail::add_mark(marks_, {.index = begin, .term = from.term_at(begin)});
-
-    const entry_mark& at_begin = from.marks_[next];
-    if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
-        at_begin.term == last_term())
-        ++next;
-    for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
-        detail::add_mark(marks_, from.marks_[next]);
-}
-
-template <class Command>
-void entry_run<Command>::truncate(std::uint64_t next) noexcept {
-    if (next >= this->next()) return;
-    const std::size_t keep = next > first_ ? static_cast<std::size_t>(next - first_) : 0;
-    commands_.erase(commands_.begin() + static_cast<std::ptrdiff_t>(keep), commands_.end());
-    while (!marks_.empty() && marks_.back().index >= next) marks_.pop_back();
-}
-
-template <class Command>
-void entry_run<Command>::drop_before(std::uint64_t index) {
-    if (index <= first_) return;
-    COTERIE_ASSERT(index <= next());
-
-    std::size_t gone = marks_until(index);
-    if (gone > 0) term_ = marks_[gone - 1].term;
-    if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
-        --gone;
-    detail::drop_marks(marks_, gone);
-    commands_.erase(commands_.begin(),
-                    commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
-    first_ = index;
-}
-
-}
-
-template <coterie::encodable Command>
-struct coterie::codec<coterie::consensus::entry_run<Command>> {
-    using run = coterie::consensus::entry_run<Command>;
-    using kind = coterie::consensus::entry_kind;
-
-    static void encode(writer& w, const run& x) {
-        std::array<std::byte, max_head> buffer;
-        consensus::detail::write_cursor head(buffer.data());
-        encode_head(head, x);
-        w.raw(head.bytes());
-        encode_body(w, x);
-    }
-
-    static expected<run, decode_error> decode(reader& r) {
-        run x;
-        decode_into(r, x);
-        return r.result(std::move(x));
-    }
-
-    static void decode_into(reader& r, run& x) {
-        x.begin_at(1);
-        consensus::detail::read_cursor in(r);
-        decode_commands(r, x, decode_head(in, x));
-    }
-
-private:
-    [[gnu::noinline]] static void decode_commands(reader& r, run& x, std::size_t size) {
-        if (x.commands_.capacity() < size) x.commands_.reserve(r.reservable(size, sizeof(Command)));
-        auto mark = x.marks_.cbegin();
-        for (std::size_t i = 0; i < size; ++i) {
-            if (mark != x.marks_.cend() && mark->index == x.first_ + i) {
-                if ((mark++)->kind != kind::command) {
-                    x.commands_.emplace_back();
-                    continue;
-                }
-            }
-            const std::size_t begin = r.offset();
-            auto c = codec<Command>::decode(r);
-
-            if (!c.has_value()) (void)r.fail(c.error().code);
-            if (!c.has_value() || (r.offset() == begin && !detail::decode_no_bytes(r)))
-                return x.begin_at(1);
-            x.commands_.push_back(*std::move(c));
-        }
-    }
-
-    template <class>
-    friend struct coterie::codec;
-    static constexpr std::size_t max_head = 40;
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void encode_head(consensus::detail::write_cursor& head,
-                                                             const run& x) noexcept {
-        head.varint(x.size());
-        if (x.empty()) return;
-        head.varint(x.first_);
-        head.varint(x.term_);
-        head.varint(x.marks_.size());
-    }
-    static void encode_body(writer& w, const run& x) {
-        if (!x.marks_.empty()) return encode_marked(w, x);
-        if constexpr (consensus::detail::plain_command<Command>)
-            encode_plain(w, x);
-        else
-            for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
-    }
-
-    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const run& x) {
-        for (const Command& c : x.commands_) detail::encode_element<Command>(w, c);
-    }
-    [[gnu::noinline]] static void encode_marked(writer& w, const run& x) {
-        std::uint64_t at = x.first_;
-        std::uint64_t term = x.term_;
-        for (const auto& m : x.marks_) {
-            w.varint(m.index - at);
-            w.varint(m.term - term);
-            w.fixed(static_cast<std::uint8_t>(m.kind));
-            if (m.kind == kind::members)
-                codec<coterie::consensus::configuration>::encode(w, m.members);
-            at = m.index;
-            term = m.term;
-        }
-        std::size_t mark = 0;
-        for (std::size_t i = 0; i < x.commands_.size(); ++i) {
-            const bool is_marked = mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i;
-            if (!is_marked || x.marks_[mark++].kind == kind::command)
-                detail::encode_element<Command>(w, x.commands_[i]);
-        }
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static std::size_t decode_head(
-        consensus::detail::read_cursor& in, run& x) {
-        const std::size_t size = in.count(1);
-        if (size == 0) {
-            in.finish();
-            return 0;
-        }
-        x.first_ = in.varint();
-        x.term_ = in.varint();
-        constexpr std::uint64_t most = coterie::consensus::max_index;
-        if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
-            in.fail(decode_errc::out_of_range);
-        const std::size_t marks = in.count(3);
-        reader& r = in.finish();
-        if (marks > 0) decode_marks(r, x, size, marks);
-        return r.ok() ? size : 0;
-    }
-
-    [[gnu::noinline]] static void decode_marks(reader& r, run& x, std::size_t size,
-                                               std::size_t count) {
-        x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
-        std::uint64_t at = x.first_;
-        std::uint64_t term = x.term_;
-        for (std::size_t i = 0; i < count && r.ok(); ++i) {
-            const std::uint64_t gap = r.varint();
-            const std::uint64_t terms = r.varint();
-            const auto what = r.fixed<std::uint8_t>();
-            const bool is_in_order =
-                gap < size && at + gap < x.first_ + size && (gap > 0 || i == 0);
-            const bool is_needed = what > 0 || terms > 0;
-            if (!is_in_order || !is_needed || what > 2 ||
-                terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
-                return void(r.fail(decode_errc::invalid_value));
-            consensus::detail::add_mark(
-                x.marks_, {.index = at += gap, .term = term += terms, .kind = kind(what)});
-            if (x.marks_.back().kind == kind::members) {
-                auto members = r.read<coterie::consensus::configuration>();
-                if (!members.has_value()) return;
-                x.marks_.back().members = *std::move(members);
-            }
-        }
-    }
-};
 
 // <coterie/consensus/detail/command_check.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
@@ -52959,12 +52838,10 @@ public:
     template <class Command>
     expected<void, raft_errc> operator()(const Command& c) {
         if constexpr (std::is_integral_v<Command>) return {};
-        bytes_.clear();
+
+        const coterie::detail::scope_exit clear([this] { bytes_.clear(); });
         writer w(bytes_);
-        if constexpr (plain_command<Command>)
-            encode_plain(w, c);
-        else
-            codec<Command>::encode(w, c);
+        codec<Command>::encode(w, c);
         const bool fits = bytes_.size() <= max_encoding_;
         reader r(bytes_, limits_);
         const bool is_read = fits && codec<Command>::decode(r).has_value() && r.finish();
@@ -52974,12 +52851,6 @@ public:
     }
 
 private:
-
-    template <class Command>
-    [[gnu::flatten, gnu::noinline]] static void encode_plain(writer& w, const Command& c) {
-        codec<Command>::encode(w, c);
-    }
-
     static constexpr std::size_t any = ~std::size_t{0};
     static constexpr std::size_t most_kept = std::size_t{256} << 10;
 
@@ -52987,45 +52858,6 @@ private:
     decode_limits limits_{.max_bytes = any, .max_elements = any, .max_memory = any};
     std::vector<std::byte> bytes_;
 };
-
-}
-
-// <coterie/consensus/detail/names.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
-
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool same_name(std::string_view a,
-                                                                  std::string_view b) noexcept {
-    std::size_t left = a.size();
-    if (left != b.size()) return false;
-
-    if (left < 4) {
-        for (; left > 0; --left)
-            if (a[left - 1] != b[left - 1]) return false;
-        return true;
-    }
-    if (left < 8)
-        return std::memcmp(a.data() + left - 4, b.data() + left - 4, 4) == 0 &&
-               std::memcmp(a.data(), b.data(), 4) == 0;
-    for (; left > 8; left -= 8)
-        if (std::memcmp(a.data() + left - 8, b.data() + left - 8, 8) != 0) return false;
-    return std::memcmp(a.data(), b.data(), 8) == 0;
-}
-
-[[COTERIE_DETAIL_ALWAYS_INLINE]] inline void copy_name(std::string& to, const std::string& name) {
-    std::size_t left = name.size();
-    if (left != to.size()) return void(to = name);
-    char* const a = to.data();
-    const char* const b = name.data();
-    if (left < 4) {
-        for (; left > 0; --left) a[left - 1] = b[left - 1];
-    } else if (left < 8) {
-        std::memmove(a + left - 4, b + left - 4, 4);
-        std::memmove(a, b, 4);
-    } else {
-        for (; left > 8; left -= 8) std::memmove(a + left - 8, b + left - 8, 8);
-        std::memmove(a, b, 8);
-    }
-}
 
 }
 
@@ -53040,7 +52872,7 @@ struct record_position {
 class record_positions {
 public:
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void add(persist_token token, std::uint64_t last) {
+    void add(persist_token token, std::uint64_t last) {
         if (!all_.empty() && all_.back().token == token) {
             all_.back().last = std::max(all_.back().last, last);
             return;
@@ -53071,7 +52903,7 @@ COTERIE_DETAIL_DECL persist_token record_positions::cover(std::uint64_t index) n
     return token;
 }
 
-[[gnu::noinline]] COTERIE_DETAIL_DECL void record_positions::thin_out() noexcept {
+COTERIE_DETAIL_DECL void record_positions::thin_out() noexcept {
     const auto shift = std::bit_width((all_.back().token - all_.front().token) / (most / 2));
     std::size_t kept = 0;
     for (const record_position next : all_) {
@@ -53337,6 +53169,323 @@ COTERIE_DETAIL_DECL quorum::expression quorum_config::commits() const {
 
 }
 
+// <coterie/consensus/entry_run.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
+
+enum class entry_kind : std::uint8_t {
+    command,
+    nothing,
+    members,
+};
+
+inline constexpr std::uint64_t max_index = std::uint64_t{1} << 62;
+
+struct entry_mark {
+    std::uint64_t index = 0;
+    std::uint64_t term = 0;
+    entry_kind kind = entry_kind::command;
+    configuration members{};
+
+    friend bool operator==(const entry_mark&, const entry_mark&) = default;
+};
+
+namespace detail {
+
+COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
+COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count);
+
+#if COTERIE_DETAIL_DEFINITIONS
+
+COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark) {
+    marks.push_back(mark);
+}
+
+COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count) {
+    marks.erase(marks.begin(), marks.begin() + static_cast<std::ptrdiff_t>(count));
+}
+
+#endif
+
+}
+
+template <class Command>
+class entry_run {
+public:
+
+    [[nodiscard]] std::uint64_t first() const noexcept { return first_; }
+
+    [[nodiscard]] std::uint64_t next() const noexcept { return first_ + commands_.size(); }
+    [[nodiscard]] std::size_t size() const noexcept { return commands_.size(); }
+    [[nodiscard]] bool empty() const noexcept { return commands_.empty(); }
+
+    [[nodiscard]] std::uint64_t term_at(std::uint64_t index) const noexcept {
+        const std::size_t after = marks_until(index);
+        return after == 0 ? term_ : marks_[after - 1].term;
+    }
+
+    [[nodiscard]] entry_kind kind_at(std::uint64_t index) const noexcept {
+        const std::size_t after = marks_until(index);
+        const bool is_marked = after > 0 && marks_[after - 1].index == index;
+        return is_marked ? marks_[after - 1].kind : entry_kind::command;
+    }
+
+    [[nodiscard]] const Command& command_at(std::uint64_t index) const noexcept {
+        return commands_[static_cast<std::size_t>(index - first_)];
+    }
+
+    [[nodiscard]] std::span<const Command> commands() const noexcept { return commands_; }
+
+    [[nodiscard]] std::uint64_t first_after(std::uint64_t term) const noexcept {
+        if (!empty() && term_ > term) return first_;
+        const auto later =
+            std::upper_bound(marks_.begin(), marks_.end(), term,
+                             [](std::uint64_t t, const entry_mark& m) { return t < m.term; });
+        return later == marks_.end() ? next() : later->index;
+    }
+
+    [[nodiscard]] const std::vector<entry_mark>& marks() const noexcept { return marks_; }
+
+    [[nodiscard]] std::size_t marks_until(std::uint64_t index) const noexcept {
+        if (marks_.empty() || marks_.back().index <= index) return marks_.size();
+        const auto after =
+            std::upper_bound(marks_.begin(), marks_.end(), index,
+                             [](std::uint64_t i, const entry_mark& m) { return i < m.index; });
+        return static_cast<std::size_t>(after - marks_.begin());
+    }
+
+    [[nodiscard]] std::size_t memory() const noexcept {
+        return commands_.capacity() * sizeof(Command) + marks_.capacity() * sizeof(entry_mark);
+    }
+
+    void begin_at(std::uint64_t first) noexcept {
+        first_ = first;
+        commands_.clear();
+        marks_.clear();
+    }
+
+    void push(std::uint64_t term, Command command) {
+        if (empty()) term_ = term;
+        if (term != last_term()) begin_term(term);
+        commands_.push_back(std::move(command));
+    }
+
+    void push_all(std::uint64_t term, std::span<const Command> commands) {
+        if (empty()) term_ = term;
+        if (term != last_term()) begin_term(term);
+        add_commands(commands);
+    }
+
+    void push_nothing(std::uint64_t term) {
+        push_mark({.index = next(), .term = term, .kind = entry_kind::nothing});
+    }
+
+    void push_members(std::uint64_t term, configuration members) {
+        entry_mark m{.index = next(), .term = term, .kind = entry_kind::members};
+        m.members = std::move(members);
+        push_mark(m);
+    }
+
+    void append(const entry_run& from, std::uint64_t begin, std::uint64_t end);
+
+    void truncate(std::uint64_t next) noexcept;
+
+    void drop_before(std::uint64_t index);
+
+    friend bool operator==(const entry_run&, const entry_run&) = default;
+
+private:
+    friend codec<entry_run>;
+
+    void append_marks(const entry_run& from, std::uint64_t begin, std::uint64_t end);
+    void begin_term(std::uint64_t term) {
+        detail::add_mark(marks_, {.index = next(), .term = term});
+    }
+    void add_commands(std::span<const Command> commands) {
+        commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
+    }
+
+    [[nodiscard]] std::uint64_t last_term() const noexcept {
+        return marks_.empty() ? term_ : marks_.back().term;
+    }
+    void push_mark(const entry_mark& m) {
+        if (empty()) term_ = m.term;
+        detail::add_mark(marks_, m);
+        commands_.emplace_back();
+    }
+
+    std::uint64_t first_ = 1;
+    std::uint64_t term_ = 0;
+    std::vector<Command> commands_;
+    std::vector<entry_mark> marks_;
+};
+
+template <class Command>
+void entry_run<Command>::append(const entry_run& from, std::uint64_t begin, std::uint64_t end) {
+    if (begin == end) return;
+    if (empty()) first_ = begin;
+    COTERIE_ASSERT(begin == next() && begin >= from.first_ && end <= from.next());
+    if (!from.marks_.empty() && from.marks_.back().index >= begin)
+        append_marks(from, begin, end);
+    else if (empty())
+        term_ = from.last_term();
+    else if (from.last_term() != last_term())
+        begin_term(from.last_term());
+    add_commands(
+        {from.commands_.data() + (begin - from.first_), static_cast<std::size_t>(end - begin)});
+}
+
+template <class Command>
+void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin,
+                                      std::uint64_t end) {
+    if (empty()) term_ = from.term_at(begin);
+    std::size_t next = from.marks_until(begin - 1);
+    if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
+        detail::add_mark(marks_, {.index = begin, .term = from.term_at(begin)});
+
+    const entry_mark& at_begin = from.marks_[next];
+    if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
+        at_begin.term == last_term())
+        ++next;
+    for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
+        detail::add_mark(marks_, from.marks_[next]);
+}
+
+template <class Command>
+void entry_run<Command>::truncate(std::uint64_t next) noexcept {
+    if (next >= this->next()) return;
+    const std::size_t keep = next > first_ ? static_cast<std::size_t>(next - first_) : 0;
+    commands_.erase(commands_.begin() + static_cast<std::ptrdiff_t>(keep), commands_.end());
+    while (!marks_.empty() && marks_.back().index >= next) marks_.pop_back();
+}
+
+template <class Command>
+void entry_run<Command>::drop_before(std::uint64_t index) {
+    if (index <= first_) return;
+    COTERIE_ASSERT(index <= next());
+
+    std::size_t gone = marks_until(index);
+    if (gone > 0) term_ = marks_[gone - 1].term;
+    if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
+        --gone;
+    detail::drop_marks(marks_, gone);
+    commands_.erase(commands_.begin(),
+                    commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
+    first_ = index;
+}
+
+}
+
+template <coterie::encodable Command>
+struct coterie::codec<coterie::consensus::entry_run<Command>> {
+    using run = coterie::consensus::entry_run<Command>;
+    using kind = coterie::consensus::entry_kind;
+
+    static void encode(writer& w, const run& x) {
+        w.varint(x.size());
+        if (x.empty()) return;
+        w.varint(x.first_);
+        w.varint(x.term_);
+        encode_marks(w, x);
+        encode_commands(w, x);
+    }
+
+    static expected<run, decode_error> decode(reader& r) {
+        run x;
+        decode_into(r, x);
+        return r.result(std::move(x));
+    }
+
+    static void decode_into(reader& r, run& x) {
+        x.begin_at(1);
+        decode_commands(r, x, decode_head(r, x));
+    }
+
+private:
+
+    template <class>
+    friend struct coterie::codec;
+
+    static void decode_commands(reader& r, run& x, std::size_t size) {
+        if (x.commands_.capacity() < size) x.commands_.reserve(r.reservable(size, sizeof(Command)));
+        auto mark = x.marks_.cbegin();
+        for (std::size_t i = 0; i < size; ++i) {
+            if (mark != x.marks_.cend() && mark->index == x.first_ + i) {
+                if ((mark++)->kind != kind::command) {
+                    x.commands_.emplace_back();
+                    continue;
+                }
+            }
+            const std::size_t begin = r.offset();
+            auto c = codec<Command>::decode(r);
+
+            if (!c.has_value()) (void)r.fail(c.error().code);
+            if (!c.has_value() || (r.offset() == begin && !detail::decode_no_bytes(r)))
+                return x.begin_at(1);
+            x.commands_.push_back(*std::move(c));
+        }
+    }
+
+    static void encode_marks(writer& w, const run& x) {
+        w.varint(x.marks_.size());
+        std::uint64_t at = x.first_;
+        std::uint64_t term = x.term_;
+        for (const auto& m : x.marks_) {
+            w.varint(m.index - at);
+            w.varint(m.term - term);
+            w.fixed(static_cast<std::uint8_t>(m.kind));
+            if (m.kind == kind::members)
+                codec<coterie::consensus::configuration>::encode(w, m.members);
+            at = m.index;
+            term = m.term;
+        }
+    }
+    static void encode_commands(writer& w, const run& x) {
+        std::size_t mark = 0;
+        for (std::size_t i = 0; i < x.commands_.size(); ++i) {
+            const bool is_marked = mark < x.marks_.size() && x.marks_[mark].index == x.first_ + i;
+            if (!is_marked || x.marks_[mark++].kind == kind::command)
+                detail::encode_element<Command>(w, x.commands_[i]);
+        }
+    }
+
+    static std::size_t decode_head(reader& r, run& x) {
+        const std::size_t size = r.count(1);
+        if (size == 0) return 0;
+        x.first_ = r.varint();
+        x.term_ = r.varint();
+        constexpr std::uint64_t most = coterie::consensus::max_index;
+        if (x.first_ == 0 || x.first_ > most - size || x.term_ == 0 || x.term_ > most)
+            (void)r.fail(decode_errc::out_of_range);
+        const std::size_t marks = r.count(3);
+        if (marks > 0) decode_marks(r, x, size, marks);
+        return r.ok() ? size : 0;
+    }
+
+    static void decode_marks(reader& r, run& x, std::size_t size, std::size_t count) {
+        x.marks_.reserve(r.reservable(count, sizeof(x.marks_[0])));
+        std::uint64_t at = x.first_;
+        std::uint64_t term = x.term_;
+        for (std::size_t i = 0; i < count && r.ok(); ++i) {
+            const std::uint64_t gap = r.varint();
+            const std::uint64_t terms = r.varint();
+            const auto what = r.fixed<std::uint8_t>();
+            const bool is_in_order =
+                gap < size && at + gap < x.first_ + size && (gap > 0 || i == 0);
+            const bool is_needed = what > 0 || terms > 0;
+            if (!is_in_order || !is_needed || what > 2 ||
+                terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
+                return void(r.fail(decode_errc::invalid_value));
+            consensus::detail::add_mark(
+                x.marks_, {.index = at += gap, .term = term += terms, .kind = kind(what)});
+            if (x.marks_.back().kind == kind::members) {
+                auto members = r.read<coterie::consensus::configuration>();
+                if (!members.has_value()) return;
+                x.marks_.back().members = *std::move(members);
+            }
+        }
+    }
+};
+
 // <coterie/consensus/raft_message.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -53412,17 +53561,15 @@ struct raft_message {
     std::uint64_t offset = 0;
     std::uint64_t size = 0;
     std::uint64_t sum = 0;
-
     entry_run<Command> entries{};
     std::vector<std::byte> part{};
-
     std::uint64_t cluster_id = 0;
 
     std::chrono::nanoseconds promise{};
 
     friend bool operator==(const raft_message&, const raft_message&) = default;
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
+    void clear() noexcept {
         index = log_term = commit = number = 0;
         clock = offset = size = sum = 0;
         promise = {};
@@ -53474,16 +53621,14 @@ namespace detail {
 inline constexpr unsigned version_2_kind = 0x80;
 inline constexpr std::uint64_t version_2_bit = std::uint64_t{1} << 63;
 
-template <class Reader>
-[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::chrono::nanoseconds read_promise(Reader& r) {
+inline std::chrono::nanoseconds read_promise(reader& r) {
     const std::uint64_t count = r.varint();
     if (count > max_index) (void)r.fail(decode_errc::out_of_range);
     return std::chrono::nanoseconds(static_cast<std::int64_t>(std::min(count, max_index)));
 }
 
-template <class Reader>
-[[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t read_cluster_id(Reader& r) {
-    const auto id = r.template fixed<std::uint64_t>();
+inline std::uint64_t read_cluster_id(reader& r) {
+    const auto id = r.fixed<std::uint64_t>();
     if (id == 0) (void)r.fail(decode_errc::invalid_value);
     return id;
 }
@@ -53555,8 +53700,16 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
     using entries_codec = codec<coterie::consensus::entry_run<Command>>;
 
     static void encode(writer& w, const message& m) {
-        encode_head(w, m);
-        if (has_entries(m)) entries_codec::encode_body(w, m.entries);
+        const bool has_id = m.cluster_id != 0;
+        w.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 | (m.yes ? 1U : 0U) |
+                                          (has_id ? consensus::detail::version_2_kind : 0U)));
+        if (has_id) w.fixed(m.cluster_id);
+        w.fixed(m.cluster);
+        w.fixed(m.disk);
+        w.varint(m.term);
+        for_each_number(m, [&w](std::uint64_t number) { w.varint(number); });
+        if (has_promise(m)) w.varint(static_cast<std::uint64_t>(m.promise.count()));
+        if (has_entries(m)) entries_codec::encode(w, m.entries);
         if (has_part(m)) w.bytes(m.part);
     }
     static expected<message, decode_error> decode(reader& r) {
@@ -53565,47 +53718,28 @@ struct coterie::codec<coterie::consensus::raft_message<Command>> {
         return r.result(std::move(m));
     }
 
-    [[gnu::flatten]] static void decode_into(reader& r, message& m) {
-        consensus::detail::read_cursor in(r);
-        const unsigned first = in.fixed<std::uint8_t>();
+    static void decode_into(reader& r, message& m) {
+        const unsigned first = r.fixed<std::uint8_t>();
         const unsigned head = first & ~consensus::detail::version_2_kind;
-        if (head >> 1 > static_cast<unsigned>(kind::notice))
-            return in.fail(decode_errc::invalid_value);
+        if (head >> 1 > static_cast<unsigned>(kind::notice)) {
+            (void)r.fail(decode_errc::invalid_value);
+            return;
+        }
         m.clear();
         m.kind = static_cast<kind>(head >> 1);
         m.yes = (head & 1) != 0;
-        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(in);
-        m.cluster = in.fixed<std::uint64_t>();
-        m.disk = in.fixed<std::uint64_t>();
-        m.term = in.varint();
-        for_each_number(m, [&in](std::uint64_t& number) { number = in.varint(); });
-        if (has_promise(m)) m.promise = consensus::detail::read_promise(in);
-        if (has_entries(m))
-            return entries_codec::decode_commands(r, m.entries,
-                                                  entries_codec::decode_head(in, m.entries));
-        in.finish();
+        m.cluster_id = head == first ? 0 : consensus::detail::read_cluster_id(r);
+        m.cluster = r.fixed<std::uint64_t>();
+        m.disk = r.fixed<std::uint64_t>();
+        m.term = r.varint();
+        for_each_number(m, [&r](std::uint64_t& number) { number = r.varint(); });
+        if (has_promise(m)) m.promise = consensus::detail::read_promise(r);
+        if (has_entries(m)) entries_codec::decode_into(r, m.entries);
         if (has_part(m)) decode_part(r, m);
     }
 
 private:
-
-    [[gnu::flatten]] static void encode_head(writer& w, const message& m) {
-        std::array<std::byte, 85 + entries_codec::max_head> buffer;
-        consensus::detail::write_cursor head(buffer.data());
-        const bool has_id = m.cluster_id != 0;
-        head.fixed(static_cast<std::uint8_t>(static_cast<unsigned>(m.kind) << 1 |
-                                             (m.yes ? 1U : 0U) |
-                                             (has_id ? consensus::detail::version_2_kind : 0U)));
-        if (has_id) head.fixed(m.cluster_id);
-        head.fixed(m.cluster);
-        head.fixed(m.disk);
-        head.varint(m.term);
-        for_each_number(m, [&head](std::uint64_t number) { head.varint(number); });
-        if (has_promise(m)) head.varint(static_cast<std::uint64_t>(m.promise.count()));
-        if (has_entries(m)) entries_codec::encode_head(head, m.entries);
-        w.raw(head.bytes());
-    }
-    [[gnu::noinline]] static void decode_part(reader& r, message& m) {
+    static void decode_part(reader& r, message& m) {
         const auto part = r.bytes();
         if (r.count_memory(part.size(), 1)) writer(m.part).raw(part);
     }
@@ -53698,8 +53832,7 @@ struct coterie::codec<coterie::consensus::raft_record<Command>> {
         record x;
         consensus::detail::decode_ballot(r, x);
         x.commit = r.varint();
-        consensus::detail::read_cursor in(r);
-        (void)codec<coterie::consensus::entry_run<Command>>::decode_head(in, x.entries);
+        (void)codec<coterie::consensus::entry_run<Command>>::decode_head(r, x.entries);
         return consensus::detail::machine_version_in(x.entries);
     }
 };
@@ -53774,7 +53907,6 @@ struct raft_state {
         std::uint64_t round = 0;
         std::uint64_t index = 0;
         bool is_confirmed = false;
-
         steady_time ends_at{};
     };
 
@@ -53815,8 +53947,8 @@ struct raft_state {
     raft_state(raft_identity identity, raft_options options);
     raft_state(const raft_state& other);
     raft_state(raft_state&& other) noexcept;
-    raft_state& operator=(const raft_state& other);
-    raft_state& operator=(raft_state&& other) noexcept;
+    raft_state& operator=(const raft_state& other) = default;
+    raft_state& operator=(raft_state&& other) noexcept = default;
     ~raft_state();
 
     void run_on(const host_traits& host);
@@ -53843,11 +53975,10 @@ struct raft_state {
                is_recent(role_ == raft_role::leader ? quorum_at_ : silent_since_, now);
     }
 
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(
-        std::string_view name) const noexcept {
+    [[nodiscard]] std::size_t find(std::string_view name) const noexcept {
         std::size_t at = 0;
         for (const peer_progress& p : peers_) {
-            if (same_name(p.name, name)) return at;
+            if (p.name == name) return at;
             ++at;
         }
         return nobody;
@@ -54014,20 +54145,21 @@ public:
 
     template <class Token>
     auto status(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::status_call<raft_status>(), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::status_call<raft_status>(), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto leader(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::leader_name_call(), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::leader_name_call(), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
                         Token&& token) const {
-        return this->make_call(detail::change_call(std::move(changes)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::change_call(std::move(changes)), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
@@ -54038,8 +54170,8 @@ public:
 
     template <class Token>
     auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::transfer_call(std::move(node)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::transfer_call(std::move(node)), timeout,
+                          std::forward<Token>(token));
     }
 
 protected:
@@ -54111,23 +54243,18 @@ public:
     [[nodiscard]] T& back() noexcept { return end_[-1]; }
     [[nodiscard]] const T& back() const noexcept { return end_[-1]; }
 
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] T& add() {
-        if (end_ == all_.data() + all_.size()) grow();
+    [[nodiscard]] T& add() {
+        if (end_ == all_.data() + all_.size()) end_ = &all_.emplace_back();
         return *end_++;
     }
 
     void clear() noexcept {
-        if (end_ - all_.data() > most_kept) shrink();
+        while (all_.size() > most_kept) all_.pop_back();
         end_ = all_.data();
     }
 
 private:
-    static constexpr std::ptrdiff_t most_kept = 64;
-
-    [[gnu::noinline]] void grow() { end_ = &all_.emplace_back(); }
-    [[gnu::noinline]] void shrink() noexcept {
-        while (std::ssize(all_) > most_kept) all_.pop_back();
-    }
+    static constexpr std::size_t most_kept = 64;
 
     std::vector<T> all_;
     T* end_ = nullptr;
@@ -54149,27 +54276,21 @@ struct raft_output {
         return messages.empty() && records.empty() && events.empty() && !snapshot.has_value();
     }
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void clear() noexcept {
-        if (!records.empty()) {
-            for (auto& r : records) limit(r.record.entries);
-            records.clear();
-        }
-        if (!messages.empty()) {
-            for (auto& m : messages) limit(m.message.entries);
-            messages.clear();
-        }
-        if (snapshot.has_value()) drop_snapshot();
+    void clear() noexcept {
+        for (auto& r : records) limit(r.record.entries);
+        records.clear();
+        for (auto& m : messages) limit(m.message.entries);
+        messages.clear();
+        snapshot.reset();
         events.clear();
     }
 
 private:
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] static void limit(entry_run<Command>& run) noexcept {
+    static void limit(entry_run<Command>& run) noexcept {
         constexpr std::size_t most = std::size_t{256} << 10;
-        if (run.memory() > most) release(run);
+        if (run.memory() > most) run = {};
     }
-    [[gnu::noinline, gnu::cold]] static void release(entry_run<Command>& run) noexcept { run = {}; }
-    [[gnu::noinline, gnu::cold]] void drop_snapshot() noexcept { snapshot.reset(); }
 };
 
 }
@@ -54225,8 +54346,7 @@ public:
 
     [[nodiscard]] const entry_run<Command>& log() const noexcept { return log_; }
 
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t term_of(
-        std::uint64_t index) const noexcept {
+    [[nodiscard]] std::uint64_t term_of(std::uint64_t index) const noexcept {
         if (index - log_.first() < log_.size()) return log_.term_at(index);
         return index + 1 == log_.first() ? base_term_ : 0;
     }
@@ -54302,7 +54422,7 @@ public:
 
     void install_snapshot(steady_time now, output& out);
 
-    [[gnu::noinline]] void refuse_snapshot() noexcept { arriving_ = {}; }
+    void refuse_snapshot() noexcept { arriving_ = {}; }
 
     void run_on(const host_traits& host) { raft_state::run_on(host); }
     void start(steady_time now, output& out);
@@ -54351,7 +54471,7 @@ private:
     static constexpr bool checks_commands = !requires { Event::looks_by_itself; };
 
     [[nodiscard]] std::uint64_t last_index() const noexcept { return log_.next() - 1; }
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::uint64_t last_term() const noexcept {
+    [[nodiscard]] std::uint64_t last_term() const noexcept {
         return log_.empty() ? base_term_ : log_.term_at(last_index());
     }
     [[nodiscard]] static bool is_vote_request(const message& m) noexcept {
@@ -54364,36 +54484,19 @@ private:
     [[nodiscard]] static bool is_introduction(const message& m) noexcept {
         return m.kind == raft_kind::heartbeat_answer && m.term == 0;
     }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void check_invariants() const noexcept;
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t established_peer(
-        const std::string& from, const message& m) const noexcept;
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool follows(
-        const std::string& node) const noexcept;
-    [[gnu::noinline]] result<void> receive_any(const std::string& from, const message& m,
-                                               steady_time now, output& out);
+    void check_invariants() const noexcept;
     result<std::size_t> check_sender(const std::string& from, const message& m, steady_time now,
                                      output& out);
     [[nodiscard]] result<void> check_message(const std::string& from, std::size_t peer,
                                              const message& m) const;
     result<void> take(const std::string& from, std::size_t peer, const message& m, steady_time now,
                       output& out);
-    void hear_follower(std::size_t peer, steady_time now) noexcept {
-        peers_[peer].heard_at = now;
-        peers_[peer].was_heard = true;
-    }
     result<void> take_outdated(const std::string& from, const message& m, output& out);
     result<void> refuse(raft_errc why) noexcept {
         ++refused_messages_;
         return unexpected(why);
     }
-    [[gnu::noinline]] message& send(const std::string& to, raft_kind kind, output& out,
-                                    persist_token after = 0) {
-        return send_inline(to, kind, out, after);
-    }
-
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline message& send_inline(const std::string& to,
-                                                                 raft_kind kind, output& out,
-                                                                 persist_token after = 0);
+    message& send(const std::string& to, raft_kind kind, output& out, persist_token after = 0);
     void tell(raft_event e, output& out, persist_token after = 0) {
 
         if constexpr (requires { Event::looks_by_itself; })
@@ -54407,31 +54510,19 @@ private:
             out.events.emplace_back(Event(std::move(e)), after);
     }
 
-    void tell_committed(std::uint64_t index, output& out) {
-        if constexpr (std::same_as<Event, raft_event>) {
-            raft_event& e = out.events.emplace_back().event;
-            e.what = raft_event::kind::committed;
-            e.index = index;
-        } else {
-            tell({.what = raft_event::kind::committed, .index = index}, out);
-        }
-    }
-
     void tick_leader(steady_time now, output& out);
 
     void save_identity(steady_time now, output& out);
     void draw_cluster_id(steady_time now, output& out);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool may_draw_cluster_id(
-        std::uint64_t shared_index) const noexcept;
+    [[nodiscard]] bool may_draw_cluster_id(std::uint64_t shared_index) const noexcept;
     [[nodiscard]] bool is_own_cluster(const std::string& from, const message& m) const noexcept;
     void learn_identity(std::size_t peer, const message& m, steady_time now, output& out);
     void refuse_cluster(const std::string& from, const message& m, steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_reverted(const std::string& leader,
-                                                              const message& m, output& out);
+    bool has_reverted(const std::string& leader, const message& m, output& out);
     void introduce(const std::string& to, steady_time now, output& out);
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void add_write();
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline record& begin_record(output& out);
+    void add_write();
+    record& begin_record(output& out);
     void save_ballot(output& out);
     void save_entries(std::uint64_t begin, output& out);
     void cut(std::uint64_t next) noexcept;
@@ -54441,9 +54532,8 @@ private:
     }
 
     void follow(std::uint64_t term, const std::string& leader, steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void hear_leader(const std::string& from,
-                                                             steady_time now, output& out);
-    [[gnu::flatten]] void restart_timers(steady_time now) noexcept;
+    void hear_leader(const std::string& from, steady_time now, output& out);
+    void restart_timers(steady_time now) noexcept;
     void set_leader(const std::string& leader, output& out);
 
     [[nodiscard]] bool may_campaign() const noexcept;
@@ -54464,53 +54554,40 @@ private:
     bool hand_over_to(std::size_t peer, output& out);
     std::string seek_successor(steady_time now, output& out);
 
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::size_t> check_commands(
-        std::span<const Command> commands);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<std::uint64_t> append_commands(
-        std::span<const Command> commands, std::size_t bytes, steady_time now, output& out);
+    result<std::size_t> check_commands(std::span<const Command> commands);
+    result<std::uint64_t> append_commands(std::span<const Command> commands, std::size_t bytes,
+                                          steady_time now, output& out);
     [[nodiscard]] bool is_stalled(steady_time now) const;
     template <class Push>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t append_own(Push&& push, steady_time now,
-                                                                     output& out);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> check_entries(
-        const message& m) const;
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append(const std::string& from,
-                                                                     const message& m,
-                                                                     steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline result<void> take_append_answer(std::size_t peer,
-                                                                            const message& m,
-                                                                            steady_time now,
-                                                                            output& out);
-    [[gnu::noinline]] void take_refusal(std::size_t peer, const message& m, steady_time now,
-                                        output& out);
+    std::uint64_t append_own(Push&& push, steady_time now, output& out);
+    [[nodiscard]] result<void> check_entries(const message& m) const;
+    result<void> take_append(const std::string& from, const message& m, steady_time now,
+                             output& out);
+    result<void> take_append_answer(std::size_t peer, const message& m, steady_time now,
+                                    output& out);
+    void take_refusal(std::size_t peer, const message& m, steady_time now, output& out);
     bool send_append(std::size_t peer, bool even_if_empty, steady_time now, output& out);
     bool extend_append(peer_progress& p, message& m, std::uint64_t end);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline message* unsent_append(
-        const peer_progress& p, output& out) const noexcept;
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void answer_append(const std::string& to,
-                                                               std::uint64_t index, output& out);
+    [[nodiscard]] message* unsent_append(const peer_progress& p, output& out) const noexcept;
+    void answer_append(const std::string& to, std::uint64_t index, output& out);
     void send_appends(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void send_all(std::size_t peer, steady_time now, output& out) {
+    void send_all(std::size_t peer, steady_time now, output& out) {
         if (peer == self_) return;
         while (peers_[peer].next < log_.next() && send_append(peer, false, now, out)) {
         }
     }
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void acknowledge(std::size_t peer,
-                                                             std::uint64_t index) noexcept;
+    void acknowledge(std::size_t peer, std::uint64_t index) noexcept;
     bool try_commit(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void set_commit(std::uint64_t index, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void tell_commit(std::size_t peer, output& out);
+    void set_commit(std::uint64_t index, output& out);
+    void tell_commit(std::size_t peer, output& out);
     template <class F>
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void apply_before(std::uint64_t end, steady_time now,
-                                                              output& out, F& f);
+    void apply_before(std::uint64_t end, steady_time now, output& out, F& f);
     [[nodiscard]] bool has_committed_in_term() const noexcept { return commit_ >= first_of_term_; }
 
     void send_heartbeats(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void take_heartbeat(const std::string& from,
-                                                                const message& m, steady_time now,
-                                                                output& out);
-    [[gnu::noinline]] void answer_heartbeat(const std::string& from, const message& m,
-                                            std::uint64_t shared, steady_time now, output& out);
+    void take_heartbeat(const std::string& from, const message& m, steady_time now, output& out);
+    void answer_heartbeat(const std::string& from, const message& m, std::uint64_t shared,
+                          steady_time now, output& out);
     void take_heartbeat_answer(std::size_t peer, const message& m, steady_time now, output& out);
     void judge_round(steady_time now, output& out);
     void begin_reads(steady_time now, output& out);
@@ -54534,7 +54611,7 @@ private:
     void take_agreement(std::size_t peer, const message& m, steady_time now, output& out);
     void end_hibernation(steady_time now, output& out);
     void wake_voters(output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] void wake(steady_time now, output& out) {
+    void wake(steady_time now, output& out) {
         active_at_ = std::max(active_at_, now);
         offered_in_ = 0;
         if (is_hibernating_) end_hibernation(now, out);
@@ -54546,15 +54623,14 @@ private:
         if (removal_.has_value() && is_member_after(*removal_)) removal_.reset();
     }
     void lead_members(steady_time now, output& out);
-    [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline const configuration* members_from(
-        std::uint64_t index) const noexcept;
+    [[nodiscard]] const configuration* members_from(std::uint64_t index) const noexcept;
     [[nodiscard]] const configuration& latest_members() const noexcept;
     [[nodiscard]] bool names_disk_of(const std::string& node) const noexcept;
     [[nodiscard]] bool has_lost_disk() const noexcept;
     std::uint64_t append_members(configuration members, steady_time now, output& out);
-    [[gnu::noinline]] void apply_members(std::uint64_t after, steady_time now, output& out);
+    void apply_members(std::uint64_t after, steady_time now, output& out);
     void change_by_itself(steady_time now, output& out);
-    [[gnu::noinline]] bool relearn(const peer_progress& p, steady_time now, output& out);
+    bool relearn(const peer_progress& p, steady_time now, output& out);
 
     [[nodiscard]] notice make_notice(notice_kind kind, std::uint64_t number = 0) const;
     void send_notice(const std::string& to, const notice& n, output& out);
@@ -54582,8 +54658,8 @@ private:
     [[nodiscard]] bool is_responding(const peer_progress& p, steady_time now) const noexcept {
         return now < saturating_add(p.heard_at, 4 * options_.election_timeout);
     }
-    [[gnu::noinline]] void begin_snapshot(std::size_t peer, steady_time now, output& out);
-    [[gnu::noinline]] void end_snapshot(std::size_t peer);
+    void begin_snapshot(std::size_t peer, steady_time now, output& out);
+    void end_snapshot(std::size_t peer);
     void continue_snapshot(std::size_t peer, steady_time now, output& out);
     void expire_snapshots(steady_time now, output& out);
     void fail_snapshot(std::size_t peer, transfer_failure why, steady_time now, output& out);
@@ -54654,15 +54730,13 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline bool has_marks_from(
-    const entry_run<Command>& entries, std::uint64_t begin) noexcept {
+[[nodiscard]] bool has_marks_from(const entry_run<Command>& entries, std::uint64_t begin) noexcept {
     return !entries.marks().empty() && entries.marks().back().index >= begin;
 }
 
 template <class Command>
-[[nodiscard, gnu::noinline]] std::size_t mark_bytes_between(const entry_run<Command>& entries,
-                                                            std::uint64_t begin,
-                                                            std::uint64_t end) noexcept {
+[[nodiscard]] std::size_t mark_bytes_between(const entry_run<Command>& entries, std::uint64_t begin,
+                                             std::uint64_t end) noexcept {
     const auto& marks = entries.marks();
     std::size_t bytes = 0;
     for (std::size_t i = entries.marks_until(begin - 1); i < marks.size() && marks[i].index < end;
@@ -54672,8 +54746,8 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::size_t bytes_between(
-    const entry_run<Command>& entries, std::uint64_t begin, std::uint64_t end) noexcept {
+[[nodiscard]] std::size_t bytes_between(const entry_run<Command>& entries, std::uint64_t begin,
+                                        std::uint64_t end) noexcept {
     std::size_t bytes = 0;
     if constexpr (!sized_command<Command>)
         bytes = static_cast<std::size_t>(end - begin) * sizeof(Command);
@@ -54684,9 +54758,8 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, gnu::noinline]] std::uint64_t end_by_sum(const entry_run<Command>& entries,
-                                                      std::uint64_t begin,
-                                                      std::size_t bytes) noexcept {
+[[nodiscard]] std::uint64_t end_by_sum(const entry_run<Command>& entries, std::uint64_t begin,
+                                       std::size_t bytes) noexcept {
     const auto& marks = entries.marks();
     std::size_t mark = entries.marks_until(begin - 1);
     std::size_t sum = 0;
@@ -54700,8 +54773,8 @@ template <class Command>
 }
 
 template <class Command>
-[[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] inline std::uint64_t end_within(
-    const entry_run<Command>& entries, std::uint64_t begin, std::size_t bytes) noexcept {
+[[nodiscard]] std::uint64_t end_within(const entry_run<Command>& entries, std::uint64_t begin,
+                                       std::size_t bytes) noexcept {
     if constexpr (!sized_command<Command>) {
         const std::uint64_t most = std::max<std::size_t>(bytes / sizeof(Command), 1);
         if (!has_marks_from(entries, begin)) return std::min(begin + most, entries.next());
@@ -54882,15 +54955,15 @@ template <class R>
 class replica_digest final : public replica_task<R> {
 public:
 
-    [[gnu::noinline]] static void take_entry(R& r, std::uint64_t index, std::uint64_t word) {
-        for (replica_task<R>* task : r.tasks_.all) task->take(index, word);
+    static void take_entry(R& r, std::uint64_t index, std::uint64_t word) {
+        for (const auto& task : r.tasks_.all) task->take(index, word);
         if (!check_word::is(check_word::request, word)) return;
 
         for (std::uint64_t i = index + 1; i <= r.raft_.committed(); ++i)
             if (const auto& e = r.raft_.log().command_at(i);
                 check_word::is_in(e) && check_word::is(check_word::request, e.sequence))
                 return;
-        r.tasks_.all.push_back(new replica_digest(r, index));
+        r.tasks_.all.push_back(std::unique_ptr<replica_task<R>>(new replica_digest(r, index)));
     }
 
     static void propose(R& r, std::span<const typename R::entry> entries, steady_time now,
@@ -55114,53 +55187,57 @@ public:
 
     template <class Token, class Status = replicated_status>
     auto status(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::status_call<Status>(), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::status_call<Status>(), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto member_versions(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::versions_call(), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::versions_call(), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto raise_version(std::uint32_t version, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::raise_call(version), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::raise_call(version), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto submit(typename Machine::command command, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return this->make_call(detail::submit_call<Machine>(std::move(command)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::submit_call<Machine>(std::move(command)), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::read_call<Machine, Query>(std::move(query), true), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::read_call<Machine, Query>(std::move(query), true),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto backup(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::backup_call<Machine>(std::nullopt), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::backup_call<Machine>(std::nullopt), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto continue_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::backup_call<Machine>(number), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::backup_call<Machine>(number), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto cancel_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::cancel_backup_call<Machine>{{}, number}, timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::cancel_backup_call<Machine>{{}, number}, timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto verify_replicas(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::verify_call<Machine>(), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::verify_call<Machine>(), timeout,
+                          std::forward<Token>(token));
     }
 
 protected:
@@ -55586,11 +55663,8 @@ struct replicated_status {
 
     void append_to(std::string& out) const {
         raft.append_to(out);
-        append_field(out, "under_way", under_way);
-        append_field(out, "sessions", sessions);
-        append_field(out, "unreadable_snapshots", unreadable_snapshots);
-        append_field(out, "state_bytes", state_bytes);
-        append_field(out, "is_storage_stalled", is_storage_stalled);
+        COTERIE_DETAIL_APPEND_FIELDS(out, under_way, sessions, unreadable_snapshots, state_bytes,
+                                     is_storage_stalled);
     }
 };
 
@@ -55772,7 +55846,7 @@ private:
     }
     void stop_as_too_old(steady_time now, output& out);
     void settle_running(steady_time now, output& out);
-    [[COTERIE_DETAIL_ALWAYS_INLINE]] inline void settle_in_memory(steady_time now, output& out);
+    void settle_in_memory(steady_time now, output& out);
     void take(std::uint64_t index, const entry& e, output& out);
     void take_command(const entry& e, output& out);
 
@@ -55822,8 +55896,8 @@ private:
     [[nodiscard]] bool is_snapshot_due() const noexcept;
     void save_state(steady_time now, output& out);
     bool save_copy_of_state(steady_time now);
-    [[gnu::noinline]] bool has_room_for(std::span<const typename Machine::command> commands,
-                                        steady_time now, output& out);
+    bool has_room_for(std::span<const typename Machine::command> commands, steady_time now,
+                      output& out);
 
     void pass_time(steady_time now, output& out);
 
@@ -56270,7 +56344,7 @@ void basic_raft<C, E, M>::start(steady_time now, output& out) {
     wait_for_leader(now);
     if (is_alone()) election_at_ = now;
     if (arriving_.is_installed) tell({.what = raft_event::kind::snapshot_ready}, out);
-    if (commit_ > applied_) tell_committed(commit_, out);
+    if (commit_ > applied_) tell({.what = raft_event::kind::committed, .index = commit_}, out);
     check_invariants();
 }
 
@@ -56430,9 +56504,6 @@ COTERIE_DETAIL_DECL void detail::raft_state::note_start(steady_time now) {
 
 COTERIE_DETAIL_DECL detail::raft_state::raft_state(const raft_state&) = default;
 COTERIE_DETAIL_DECL detail::raft_state::raft_state(raft_state&&) noexcept = default;
-COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(const raft_state&) = default;
-COTERIE_DETAIL_DECL detail::raft_state& detail::raft_state::operator=(raft_state&&) noexcept =
-    default;
 COTERIE_DETAIL_DECL detail::raft_state::~raft_state() = default;
 
 #endif
@@ -56695,10 +56766,10 @@ COTERIE_DETAIL_DECL void detail::raft_state::set_members(const configuration& me
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::send_inline(const std::string& to, raft_kind kind, output& out,
-                                      persist_token after) -> message& {
+auto basic_raft<C, E, M>::send(const std::string& to, raft_kind kind, output& out,
+                               persist_token after) -> message& {
     auto& sent = out.messages.add();
-    detail::copy_name(sent.to, to);
+    sent.to = to;
     sent.after = identity_token_ > durable_token_ ? std::max(after, identity_token_) : after;
     sent.via = kind == raft_kind::append || kind == raft_kind::snapshot ? channel::stream
                                                                         : channel::datagram;
@@ -56753,8 +56824,8 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
         case raft_kind::snapshot:
         case raft_kind::campaign_now:
 
-            if (m.term == term_ && (role_ == raft_role::leader ||
-                                    (!leader_.empty() && !detail::same_name(leader_, from))))
+            if (m.term == term_ &&
+                (role_ == raft_role::leader || (!leader_.empty() && leader_ != from)))
                 return unexpected(raft_errc::contradiction);
             if (m.kind == raft_kind::append) return check_entries(m);
             return m.kind == raft_kind::snapshot ? check_part(m) : result<void>();
@@ -56770,49 +56841,8 @@ auto basic_raft<C, E, M>::check_message(const std::string& from, std::size_t pee
 }
 
 template <replicable C, class E, class M>
-std::size_t basic_raft<C, E, M>::established_peer(const std::string& from,
-                                                  const message& m) const noexcept {
-    if (m.cluster != identity_.cluster || m.cluster_id != cluster_id_ || m.term != term_ ||
-        m.log_term > m.term || m.term > max_index || m.index > max_index)
-        return nobody;
-    const std::size_t peer = find(from);
-    return peer != nobody && peer != self_ && peers_[peer].disk == m.disk ? peer : nobody;
-}
-
-template <replicable C, class E, class M>
-bool basic_raft<C, E, M>::follows(const std::string& node) const noexcept {
-    return role_ == raft_role::follower && detail::same_name(leader_, node);
-}
-
-template <replicable C, class E, class M>
 auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, steady_time now,
                                   output& out) -> result<void> {
-    const std::size_t peer = established_peer(from, m);
-    if (peer == nobody) return receive_any(from, m, now, out);
-    result<void> taken;
-    if (m.kind == raft_kind::append_answer && role_ == raft_role::leader &&
-        m.index <= last_index()) {
-        hear_follower(peer, now);
-        taken = take_append_answer(peer, m, now, out);
-    } else if (m.kind == raft_kind::append && follows(from)) {
-        if (const auto good = check_entries(m); !good.has_value()) return refuse(good.error());
-        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
-        hear_leader(from, now, out);
-        taken = take_append(from, m, now, out);
-    } else if (m.kind == raft_kind::heartbeat && follows(from)) {
-        if (has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
-        hear_leader(from, now, out);
-        take_heartbeat(from, m, now, out);
-    } else {
-        return receive_any(from, m, now, out);
-    }
-    check_invariants();
-    return taken;
-}
-
-template <replicable C, class E, class M>
-auto basic_raft<C, E, M>::receive_any(const std::string& from, const message& m, steady_time now,
-                                      output& out) -> result<void> {
     if (m.kind == raft_kind::notice) return take_notice(from, m, now, out);
     const result<std::size_t> peer = check_sender(from, m, now, out);
     if (!peer.has_value()) return refuse(peer.error());
@@ -56863,7 +56893,8 @@ auto basic_raft<C, E, M>::take(const std::string& from, std::size_t peer, const 
                                m.kind == raft_kind::snapshot_answer;
     if (is_for_leader) {
         if (role_ != raft_role::leader) return {};
-        hear_follower(peer, now);
+        peers_[peer].heard_at = now;
+        peers_[peer].was_heard = true;
     }
     switch (m.kind) {
         case raft_kind::pre_vote:
@@ -57030,7 +57061,7 @@ void basic_raft<C, E, M>::take_removal(const notice& n, steady_time now, output&
 
     if (last_index() == 0) return;
     if (is_removed() || n.members.contains(identity_.name) || is_member_after(n)) return;
-    removal_ = n;
+    removal_.emplace(n);
     follow(term_, {}, now, out);
     fail_reads(out);
 
@@ -57105,7 +57136,7 @@ auto basic_raft<C, E, M>::begin_record(output& out) -> record& {
     }
     record& r = out.records.back().record;
     r.term = term_;
-    detail::copy_name(r.vote, vote_);
+    r.vote = vote_;
     r.commit = commit_;
     return r;
 }
@@ -57687,7 +57718,7 @@ bool basic_raft<C, E, M>::send_append(std::size_t peer, bool even_if_empty, stea
         is_full ? p.next : detail::end_within(log_, p.next, options_.max_message_bytes);
     message* const unsent = !is_probe && end > p.next ? unsent_append(p, out) : nullptr;
     if (unsent != nullptr && extend_append(p, *unsent, end)) return true;
-    message& m = send_inline(p.name, raft_kind::append, out);
+    message& m = send(p.name, raft_kind::append, out);
     p.message_at = out.messages.size() - 1;
     m.index = p.next - 1;
     m.log_term = term_of(m.index);
@@ -57803,7 +57834,7 @@ void basic_raft<C, E, M>::set_commit(std::uint64_t index, output& out) {
     waiting_bytes_ -= std::min(waiting_bytes_, detail::bytes_between(log_, commit_ + 1, index + 1));
     const bool is_told = applied_ < commit_;
     commit_ = index;
-    if (!is_told) tell_committed(index, out);
+    if (!is_told) tell({.what = raft_event::kind::committed, .index = index}, out);
 }
 
 template <replicable C, class E, class M>
@@ -57823,7 +57854,7 @@ void basic_raft<C, E, M>::tell_commit(std::size_t peer, output& out) {
     if (message* const m = unsent_append(p, out)) {
         m->commit = commit_;
     } else {
-        send_inline(p.name, raft_kind::heartbeat, out).commit = common;
+        send(p.name, raft_kind::heartbeat, out).commit = common;
     }
 }
 
@@ -57909,7 +57940,7 @@ auto basic_raft<C, E, M>::take_append(const std::string& from, const message& m,
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::answer_append(const std::string& to, std::uint64_t index, output& out) {
     const persist_token after = index <= durable_ ? ballot_written() : last_token_;
-    message& answer = send_inline(to, raft_kind::append_answer, out, after);
+    message& answer = send(to, raft_kind::append_answer, out, after);
     answer.yes = true;
     answer.index = index;
 }
@@ -57940,7 +57971,8 @@ void basic_raft<C, E, M>::set_applied(std::uint64_t index, steady_time now, outp
     COTERIE_ASSERT(applied_ <= index && index <= commit_);
     const std::uint64_t before = std::exchange(applied_, index);
 
-    if (before < index && index < commit_) tell_committed(commit_, out);
+    if (before < index && index < commit_)
+        tell({.what = raft_event::kind::committed, .index = commit_}, out);
 
     if (arriving_.index != 0 && arriving_.index <= index && !arriving_.is_installed)
         refuse_snapshot();
@@ -58635,7 +58667,7 @@ void basic_replicated<S, M>::forget(request& r) {
 
 template <replicable_machine S, class M>
 void basic_replicated<S, M>::finish_known(output& out) {
-    for (auto* task : tasks_.all) task->is_state_replaced = true;
+    for (const auto& task : tasks_.all) task->is_state_replaced = true;
     if (session_ == 0) return;
     const bool is_open = sessions_.contains(session_);
     const std::uint64_t end = first_ + (requests_.size() - begin_);
@@ -58731,7 +58763,7 @@ std::optional<steady_time> basic_replicated<S, M>::next_deadline() const noexcep
     steady_time next = std::min({raft_.next_deadline().value_or(steady_time::max()), retry_at_,
                                  time_at_, verifying_.due_at()});
     if constexpr (is_stored) next = std::min(next, disk_.next_deadline());
-    for (const auto* task : tasks_.all) next = std::min(next, task->wake_at);
+    for (const auto& task : tasks_.all) next = std::min(next, task->wake_at);
     return next == steady_time::max() ? std::nullopt : std::optional(next);
 }
 
@@ -59292,7 +59324,8 @@ auto basic_replicated<S, M>::backup(steady_time now, output& out)
     if (!confirmation.has_value())
         return unexpected(confirmation.error() == raft_errc::busy ? backup_errc::busy
                                                                   : backup_errc::no_leader);
-    tasks_.all.push_back(new detail::backup_task<basic_replicated>(*this, *confirmation));
+    tasks_.all.push_back(
+        std::make_unique<detail::backup_task<basic_replicated>>(*this, *confirmation));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
     return number;
@@ -59800,11 +59833,11 @@ void disk_state::apply(R& r, steady_time now, typename R::output& out) {
     auto take = [&](std::uint64_t index, const auto& e) { r.take(index, e, out); };
     state_store& store = store_of(r);
     store.is_recording_ = !outgoing_.empty();
-    for (const auto* task : r.tasks_.all) store.is_recording_ |= task->wants_changes;
+    for (const auto& task : r.tasks_.all) store.is_recording_ |= task->wants_changes;
     raft.apply_before(end, now, out, take);
     store.is_recording_ = false;
     for (outgoing& o : outgoing_) o.rows.add_changes(store.changes_);
-    for (auto* task : r.tasks_.all)
+    for (const auto& task : r.tasks_.all)
         if (task->wants_changes) task->take_changes(store.changes_);
     store.changes_.clear();
     uncommitted_bytes_ += r.applied_bytes_ - before;
@@ -60684,7 +60717,7 @@ auto basic_replicated<S, M>::verify_replicas(steady_time now, output& out)
     -> expected<std::uint64_t, verify_errc> {
     if (stopped_by_) return unexpected(verify_errc::node_stopped);
     if (tasks_.all.size() >= most_tasks) return unexpected(verify_errc::busy);
-    tasks_.all.push_back(new detail::verify_task<basic_replicated>(*this, now));
+    tasks_.all.push_back(std::make_unique<detail::verify_task<basic_replicated>>(*this, now));
     const std::uint64_t number = tasks_.all.back()->number;
     settle(now, out);
     return number;
@@ -62456,32 +62489,33 @@ public:
     template <class Token>
     auto lock_all(std::vector<std::string> names, lock_options options,
                   saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::lock_call(std::move(names), std::move(options)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::lock_call(std::move(names), std::move(options)),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto unlock(std::uint64_t lock, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::release_call(lock), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::release_call(lock), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto read(key_range keys, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::list_call(std::move(keys)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::list_call(std::move(keys)), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto commit(transaction t, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::commit_call(std::nullopt, std::move(t)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::commit_call(std::nullopt, std::move(t)), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto guarded(std::uint64_t lock, transaction t, saturated_nanoseconds timeout,
                  Token&& token) const {
-        return this->make_call(detail::commit_call(lock, std::move(t)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::commit_call(lock, std::move(t)), timeout,
+                          std::forward<Token>(token));
     }
 
 protected:
@@ -63178,11 +63212,7 @@ struct client_status {
     std::size_t tasks = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "lease", lease);
-        append_field(out, "lost_leases", lost_leases);
-        append_field(out, "requests", requests);
-        append_field(out, "waiting", waiting);
-        append_field(out, "tasks", tasks);
+        COTERIE_DETAIL_APPEND_FIELDS(out, lease, lost_leases, requests, waiting, tasks);
     }
 };
 
@@ -64091,10 +64121,8 @@ struct server_event {
 
     kind what{};
     std::uint64_t number = 0;
-
     request asked{};
     reply answer{};
-
 };
 
 enum class server_errc : std::uint8_t {
@@ -64114,11 +64142,7 @@ struct server_status {
     std::uint64_t refused = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "revision", revision);
-        append_field(out, "keys", keys);
-        append_field(out, "leases", leases);
-        append_field(out, "waiting", waiting);
-        append_field(out, "refused", refused);
+        COTERIE_DETAIL_APPEND_FIELDS(out, revision, keys, leases, waiting, refused);
     }
 };
 
@@ -64523,11 +64547,9 @@ struct ballot {
 
 template <class Value>
 struct paxos_vote {
-
     ballot promised{};
     ballot accepted{};
     Value value{};
-
     COTERIE_FIELDS(promised, accepted, value)
 
     bool promise(ballot number) noexcept {
@@ -64611,7 +64633,6 @@ struct roster_member {
 struct roster {
     std::uint64_t cluster = 0;
     std::uint64_t epoch = 0;
-
     std::vector<roster_member> members{};
     COTERIE_FIELDS(cluster, epoch, members)
 
@@ -65016,11 +65037,9 @@ struct roster_message {
     std::uint64_t cluster = 0;
     std::uint64_t epoch = 0;
     std::uint64_t round = 0;
-
     ballot number{};
     ballot accepted{};
     roster value{};
-
     bool holds_lease = false;
     COTERIE_FIELDS(kind, cluster, epoch, round, number, accepted, value, holds_lease)
 
@@ -65512,7 +65531,7 @@ void reserve_one(std::vector<T>& v) {
 
 struct member_row {
 
-    std::byte* announcement = nullptr;
+    std::unique_ptr<std::byte[]> announcement;
     std::uint64_t incarnation = 0;
     std::uint64_t profile_incarnation = 0;
     steady_time since;
@@ -65527,14 +65546,16 @@ struct member_row {
     bool is_contested = false;
     bool is_removed = false;
 
-    [[nodiscard]] std::span<const std::byte> news() const noexcept { return {announcement, size}; }
+    [[nodiscard]] std::span<const std::byte> news() const noexcept {
+        return {announcement.get(), size};
+    }
     [[nodiscard]] std::span<const std::byte> profile() const noexcept {
         return news().last(profile_size);
     }
 
     [[nodiscard]] std::string_view name() const noexcept {
         const auto length = static_cast<std::size_t>(announcement[1]);
-        return {reinterpret_cast<const char*>(announcement + 2), length};
+        return {reinterpret_cast<const char*>(announcement.get() + 2), length};
     }
 };
 
@@ -65664,13 +65685,6 @@ class member_rows final : public member_list {
 public:
     using member_list::row_id;
 
-    member_rows() = default;
-    member_rows(member_rows&&) = default;
-    member_rows& operator=(member_rows&&) = delete;
-    ~member_rows() {
-        for (const member_row& row : rows_) delete[] row.announcement;
-    }
-
     [[nodiscard]] const member_row& operator[](row_id id) const { return rows_[id]; }
     [[nodiscard]] member_row& operator[](row_id id) { return rows_[id]; }
 
@@ -65679,7 +65693,7 @@ public:
     }
 
     void prefetch_news(std::span<const row_id> ids) const noexcept {
-        for (const row_id id : ids) coterie::detail::prefetch(rows_[id].announcement);
+        for (const row_id id : ids) coterie::detail::prefetch(rows_[id].announcement.get());
     }
     [[nodiscard]] std::optional<row_id> id_of(std::string_view name) const {
         return find_row(name);
@@ -65716,7 +65730,7 @@ public:
         index_.erase(hash_of(index_.key(), row.name()), id);
         drop_out(list_of(row.state), row.place);
         --counts_[static_cast<std::size_t>(row.state)];
-        delete[] std::exchange(row.announcement, nullptr);
+        row.announcement.reset();
         reserve_one(free_);
         free_.push_back(id);
     }
@@ -65733,10 +65747,10 @@ public:
             .encode(w);
         if (encoded_.size() != row.size) {
 
-            delete[] std::exchange(row.announcement, new std::byte[encoded_.size()]);
+            row.announcement = std::make_unique<std::byte[]>(encoded_.size());
             row.size = static_cast<std::uint16_t>(encoded_.size());
         }
-        std::ranges::copy(encoded_, row.announcement);
+        std::ranges::copy(encoded_, row.announcement.get());
         row.profile_size = static_cast<std::uint16_t>(news.profile.size());
         row.profile_incarnation = news.profile_incarnation;
     }
@@ -65900,22 +65914,9 @@ struct swim_status {
     std::uint64_t refused_members = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "alive", alive);
-        append_field(out, "suspect", suspect);
-        append_field(out, "dead", dead);
-        append_field(out, "left", left);
-        append_field(out, "incarnation", incarnation);
-        append_field(out, "health", health);
-        append_field(out, "news", news);
-        append_field(out, "broadcasts", broadcasts);
-        append_field(out, "probes", probes);
-        append_field(out, "unanswered", unanswered);
-        append_field(out, "refuted", refuted);
-        append_field(out, "late_answers", late_answers);
-        append_field(out, "pauses", pauses);
-        append_field(out, "refused_unknown_member", refused_unknown_member);
-        append_field(out, "refused_busy", refused_busy);
-        append_field(out, "refused_members", refused_members);
+        COTERIE_DETAIL_APPEND_FIELDS(out, alive, suspect, dead, left, incarnation, health, news,
+                                     broadcasts, probes, unanswered, refuted, late_answers, pauses,
+                                     refused_unknown_member, refused_busy, refused_members);
     }
 
     friend bool operator==(const swim_status&, const swim_status&) = default;
@@ -65978,7 +65979,6 @@ struct lease_request {
 
 struct resolver_event {
     resolver_event_kind what = resolver_event_kind::gossip;
-
     std::vector<std::string> members{};
     lease_request lease{};
     swim_event gossip{};
@@ -65998,10 +65998,7 @@ struct resolver_status {
 
     void append_to(std::string& out) const {
         append_field(out, "state", describe(state));
-        append_field(out, "epoch", epoch);
-        append_field(out, "counted", counted);
-        append_field(out, "down", down);
-        append_field(out, "responding", responding);
+        COTERIE_DETAIL_APPEND_FIELDS(out, epoch, counted, down, responding);
         swim.append_to(out);
     }
 
@@ -69697,7 +69694,6 @@ private:
 namespace coterie::inline COTERIE_DETAIL_ABI::placement {
 
 struct node {
-
     std::string name;
 
     double weight = 1;
@@ -69767,6 +69763,16 @@ inline expected<std::vector<node>, placement_errc> sorted(std::vector<node> node
 }
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::placement::node> {
+    static void write(auto& out, const placement::node& x) {
+        out(x.name, " (weight ", x.weight);
+        if (!x.zone.empty()) out(", zone ", x.zone);
+        if (!x.rack.empty()) out(", rack ", x.rack);
+        out(")");
+    }
+};
 
 // <coterie/placement/detail/spread.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::placement::detail {
@@ -70536,6 +70542,13 @@ inline std::vector<moved_range> moved(const hash_ring& from, const hash_ring& to
 }
 
 }
+
+template <>
+struct coterie::detail::printer<coterie::placement::moved_range> {
+    static void write(auto& out, const placement::moved_range& x) {
+        out("[", x.first, ", ", x.last, "] from node ", x.from, " to node ", x.to);
+    }
+};
 
 // <coterie/placement/redis_slot.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::placement {
@@ -72670,17 +72683,8 @@ struct coordinator_status {
     std::uint64_t late = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "ring", ring);
-        append_field(out, "under_way", under_way);
-        append_field(out, "reads", reads);
-        append_field(out, "writes", writes);
-        append_field(out, "unavailable", unavailable);
-        append_field(out, "timeouts", timeouts);
-        append_field(out, "partial", partial);
-        append_field(out, "speculative", speculative);
-        append_field(out, "repairs", repairs);
-        append_field(out, "hints", hints);
-        append_field(out, "late", late);
+        COTERIE_DETAIL_APPEND_FIELDS(out, ring, under_way, reads, writes, unavailable, timeouts,
+                                     partial, speculative, repairs, hints, late);
     }
 };
 
@@ -73305,7 +73309,6 @@ struct leader_follower_event {
     kind what{};
     std::uint64_t first = 0;
     std::uint64_t index = 0;
-
     std::string node{};
 
     friend bool operator==(const leader_follower_event&, const leader_follower_event&) = default;
@@ -73348,11 +73351,7 @@ struct leader_follower_status {
 
     void append_to(std::string& out) const {
         append_field(out, "role", std::string_view(is_leader ? "leader" : "follower"));
-        append_field(out, "epoch", epoch);
-        append_field(out, "leader", leader);
-        append_field(out, "committed", committed);
-        append_field(out, "applied", applied);
-        append_field(out, "first", first);
+        COTERIE_DETAIL_APPEND_FIELDS(out, epoch, leader, committed, applied, first);
         append_field(out, "last", last.index);
         append_field(out, "last_epoch", last.epoch);
         append_field(out, "log_bytes", log_bytes);
@@ -73371,12 +73370,8 @@ struct leader_follower_status {
                             std::to_string(f.snapshot_received);
             if (!sent.empty()) append_field(out, "snapshot_sent", sent);
         }
-        append_field(out, "refused_messages", refused_messages);
-        append_field(out, "refused_appends", refused_appends);
-        append_field(out, "discarded", discarded);
-        append_field(out, "snapshots_installed", snapshots_installed);
-        append_field(out, "unreadable_snapshots", unreadable_snapshots);
-        append_field(out, "needs_state", needs_state);
+        COTERIE_DETAIL_APPEND_FIELDS(out, refused_messages, refused_appends, discarded,
+                                     snapshots_installed, unreadable_snapshots, needs_state);
         if (snapshot_received != 0) append_field(out, "snapshot_received", snapshot_received);
     }
 };
@@ -73423,8 +73418,8 @@ public:
     template <class Token>
     auto append(std::vector<std::byte> command, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return this->make_call(detail::append_call(std::move(command)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::append_call(std::move(command)), timeout,
+                          std::forward<Token>(token));
     }
 
 protected:
@@ -74153,6 +74148,7 @@ private:
 };
 
 }
+#include <list>
 #include <iterator>
 
 // <coterie/replication/detail/leaderless/blocked_tokens.hpp>
@@ -74255,34 +74251,6 @@ private:
 
 }
 
-// <coterie/replication/detail/leaderless/fifo.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
-
-template <class T>
-class fifo {
-public:
-    void push(T x) { all_.push_back(std::move(x)); }
-
-    [[nodiscard]] T pop() {
-        COTERIE_ASSERT(!empty());
-        T x = std::move(all_[first_++]);
-
-        if (first_ == all_.size() || first_ >= std::max<std::size_t>(size(), 64)) {
-            all_.erase(all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(first_));
-            first_ = 0;
-        }
-        return x;
-    }
-    [[nodiscard]] std::size_t size() const noexcept { return all_.size() - first_; }
-    [[nodiscard]] bool empty() const noexcept { return size() == 0; }
-
-private:
-    std::vector<T> all_;
-    std::size_t first_ = 0;
-};
-
-}
-
 // <coterie/replication/detail/leaderless/handover_window.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
 
@@ -74292,7 +74260,6 @@ struct handover {
     Value value;
     std::uint64_t request = 0;
     std::size_t bytes = 0;
-
     steady_time expires{};
 };
 
@@ -76051,16 +76018,8 @@ enum class reconcile_news : std::uint8_t {
 }
 
 inline void reconcile_status::append_to(std::string& out) const {
-    append_field(out, "items", items);
-    append_field(out, "running", running);
-    append_field(out, "finished", finished);
-    append_field(out, "failed", failed);
-    append_field(out, "asked", asked);
-    append_field(out, "repeated", repeated);
-    append_field(out, "answered", answered);
-    append_field(out, "late", late);
-    append_field(out, "refused_malformed", refused_malformed);
-    append_field(out, "refused_other_cluster", refused_other_cluster);
+    COTERIE_DETAIL_APPEND_FIELDS(out, items, running, finished, failed, asked, repeated, answered,
+                                 late, refused_malformed, refused_other_cluster);
 }
 
 }
@@ -76431,36 +76390,11 @@ struct replica_status {
     std::uint64_t store_unchecked = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "ring", ring);
-        append_field(out, "waiting", waiting);
-        append_field(out, "unsynced", unsynced);
-        append_field(out, "reads", reads);
-        append_field(out, "writes", writes);
-        append_field(out, "refused", refused);
-        append_field(out, "hint_bytes", hint_bytes);
-        append_field(out, "hint_nodes", hint_nodes);
-        append_field(out, "handed_over", handed_over);
-        append_field(out, "expired", expired);
-        append_field(out, "forgotten", forgotten);
-        append_field(out, "passes", passes);
-        append_field(out, "ranges", ranges);
-        append_field(out, "complete", complete);
-        append_field(out, "compared", compared);
-        append_field(out, "copied", copied);
-        append_field(out, "keys", keys);
-        append_field(out, "to_compare", to_compare);
-        append_field(out, "no_space", no_space);
-        append_field(out, "too_large", too_large);
-        append_field(out, "store_failures", store_failures);
-        append_field(out, "other_cluster", other_cluster);
-        append_field(out, "damaged", damaged);
-        append_field(out, "blocked", blocked);
-        append_field(out, "to_verify", to_verify);
-        append_field(out, "needs_ring", needs_ring);
-        append_field(out, "ready_for", ready_for);
-        append_field(out, "clock_error", clock_error);
-        append_field(out, "store_refused", store_refused);
-        append_field(out, "store_unchecked", store_unchecked);
+        COTERIE_DETAIL_APPEND_FIELDS(
+            out, ring, waiting, unsynced, reads, writes, refused, hint_bytes, hint_nodes,
+            handed_over, expired, forgotten, passes, ranges, complete, compared, copied, keys,
+            to_compare, no_space, too_large, store_failures, other_cluster, damaged, blocked,
+            to_verify, needs_ring, ready_for, clock_error, store_refused, store_unchecked);
     }
 };
 
@@ -76567,14 +76501,11 @@ private:
     struct task {
         purpose what;
         std::uint64_t request = 0;
-
         std::string from{};
         wanted_answers answers{};
         std::pair<std::uint64_t, Key> key{};
-
         std::string hinted_for{};
         std::size_t bytes = 0;
-
         std::optional<std::uint64_t> age{};
         bool is_likely_there = false;
     };
@@ -76594,11 +76525,9 @@ private:
         bool was_complete = true;
         bool is_void = false;
         bool is_found = false;
-
         std::vector<std::uint64_t> tokens{};
         std::size_t in_store = 0;
         std::uint64_t request = 0;
-
         steady_time due{};
         unsigned attempts = 0;
         bool needs_pause = false;
@@ -76736,7 +76665,7 @@ private:
     ring_view view_;
     std::uint64_t newest_ring_ = 0;
     std::uint64_t needed_ring_ = 0;
-    detail::fifo<task> waiting_;
+    std::list<task> waiting_;
     std::vector<held_answer> unsynced_;
     std::size_t covered_ = 0;
     bool is_syncing_ = false;
@@ -77908,8 +77837,7 @@ struct replicator_options {
 
     std::size_t snapshot_after_bytes = std::size_t{1} << 20;
 
-    crdt::anti_entropy_options
-        exchange{};
+    crdt::anti_entropy_options exchange{};
 
     bool counts_memory = false;
 
@@ -78103,12 +78031,8 @@ struct replicator_status {
     std::uint64_t claims = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "is_durable", is_durable);
-        append_field(out, "is_caught_up", is_caught_up);
-        append_field(out, "updates", updates);
-        append_field(out, "waiting", waiting);
-        append_field(out, "relayed", relayed);
-        append_field(out, "snapshots", snapshots);
+        COTERIE_DETAIL_APPEND_FIELDS(out, is_durable, is_caught_up, updates, waiting, relayed,
+                                     snapshots);
         exchange.append_to(out);
         if (claims != 0) append_field(out, "claims", claims);
     }
@@ -78133,8 +78057,8 @@ public:
     template <class Change, class Token>
     auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return this->make_call(detail::update_call<Change>(std::move(change), options), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::update_call<Change>(std::move(change), options),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Query, class Token>
@@ -78149,16 +78073,17 @@ public:
         auto ask = [query = std::move(query)](const auto& replica) mutable -> value {
             return query(replica.state());
         };
-        return this->make_call(detail::read_call<value, decltype(ask)>(std::move(ask), replicas),
-                               timeout, std::forward<Token>(token));
+        return start_call(this->front(),
+                          detail::read_call<value, decltype(ask)>(std::move(ask), replicas),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Change, class Token>
     auto transfer_quota(std::string peer, Change change, saturated_nanoseconds timeout,
                         Token&& token) const {
-        return this->make_call(
-            detail::update_call<Change, true>(std::move(change), {}, std::move(peer)), timeout,
-            std::forward<Token>(token));
+        return start_call(this->front(),
+                          detail::update_call<Change, true>(std::move(change), {}, std::move(peer)),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Select, class Token>
@@ -78167,13 +78092,14 @@ public:
             return replica.quota_holders(select(replica.state()));
         };
         using call = detail::read_call<std::vector<quota_holder>, decltype(ask)>;
-        return this->make_call(call(std::move(ask), 0), timeout, std::forward<Token>(token));
+        return start_call(this->front(), call(std::move(ask), 0), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::reclaim_call(std::move(node)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::reclaim_call(std::move(node)), timeout,
+                          std::forward<Token>(token));
     }
 
 protected:
@@ -78710,13 +78636,8 @@ struct ring_status {
     std::uint64_t other_cluster = 0;
 
     void append_to(std::string& out) const {
-        append_field(out, "ring", ring);
-        append_field(out, "nodes", nodes);
-        append_field(out, "is_changing", is_changing);
-        append_field(out, "not_ready", not_ready);
-        append_field(out, "is_recovering", is_recovering);
-        append_field(out, "rounds", rounds);
-        append_field(out, "other_cluster", other_cluster);
+        COTERIE_DETAIL_APPEND_FIELDS(out, ring, nodes, is_changing, not_ready, is_recovering,
+                                     rounds, other_cluster);
     }
 };
 
@@ -78821,13 +78742,13 @@ public:
 
     template <class Token>
     auto change(placement::hash_ring next, saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::change_call(std::move(next)), timeout,
-                               std::forward<Token>(token));
+        return start_call(this->front(), detail::change_call(std::move(next)), timeout,
+                          std::forward<Token>(token));
     }
 
     template <class Token>
     auto abort_change(saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(detail::abort_call(), timeout, std::forward<Token>(token));
+        return start_call(this->front(), detail::abort_call(), timeout, std::forward<Token>(token));
     }
 };
 
@@ -80160,16 +80081,17 @@ public:
     template <class Token>
     auto read(Key key, const read_options& options, saturated_nanoseconds timeout,
               Token&& token) const {
-        return this->make_call(detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
-                               timeout, std::forward<Token>(token));
+        return start_call(this->front(),
+                          detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto read_since(Key key, Value seen, const read_options& options, saturated_nanoseconds timeout,
                     Token&& token) const {
-        return this->make_call(
-            detail::map_read<Key, Value>(std::move(key), std::move(seen), options), timeout,
-            std::forward<Token>(token));
+        return start_call(this->front(),
+                          detail::map_read<Key, Value>(std::move(key), std::move(seen), options),
+                          timeout, std::forward<Token>(token));
     }
 
     template <class Token>
@@ -80182,9 +80104,9 @@ public:
     template <class Token>
     auto write(Key key, typename Value::update update, const write_options& options,
                saturated_nanoseconds timeout, Token&& token) const {
-        return this->make_call(
-            detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
-            std::forward<Token>(token));
+        return start_call(this->front(),
+                          detail::map_write<Key, Value>(std::move(key), std::move(update), options),
+                          timeout, std::forward<Token>(token));
     }
 
 protected:
@@ -81282,7 +81204,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
-    waiting_.push(std::move(t));
+    waiting_.push_back(std::move(t));
     o.limits = limits_;
     o.purgeable = purgeable();
 
@@ -81625,7 +81547,10 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::done(store_result<Key, Value>& result, steady_time now,
                                                output& out) {
     COTERIE_ASSERT(!waiting_.empty());
-    const task t = waiting_.pop();
+
+    std::list<task> finished;
+    finished.splice(finished.end(), waiting_, waiting_.begin());
+    const task& t = finished.front();
     if (t.what == purpose::question) return on_question(now, out);
     for (const std::uint64_t token : result.damaged) on_damaged(token, now, out);
     if (!result.outcome.has_value()) return on_failure(t, result, now, out);
@@ -84052,6 +83977,10 @@ struct coterie::codec<coterie::replication::last_writer_wins<T>> {
     }
 };
 
+template <class... T>
+struct coterie::detail::printer<coterie::replication::last_writer_wins<T...>>
+    : printed_as<printed_shape::crdt_value> {};
+
 // <coterie/replication/lattice_value.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -84131,6 +84060,14 @@ struct coterie::codec<coterie::replication::lattice_value<State, Update>> {
         x.changed_ = r.value<causality::hybrid_timestamp>();
         x.state_ = r.value<State>();
         return r.result(std::move(x));
+    }
+};
+
+template <class State, class Update>
+struct coterie::detail::printer<coterie::replication::lattice_value<State, Update>> {
+    static void write(can_print<State> auto& out,
+                      const replication::lattice_value<State, Update>& x) {
+        out(x.state());
     }
 };
 
@@ -85831,6 +85768,10 @@ struct coterie::codec<coterie::replication::siblings<T>> {
         return r.result(std::move(x));
     }
 };
+
+template <class... T>
+struct coterie::detail::printer<coterie::replication::siblings<T...>>
+    : printed_as<printed_shape::crdt_values> {};
 
 // <coterie/replication/detail/leaderless/event_dispatcher.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
