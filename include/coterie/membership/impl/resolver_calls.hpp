@@ -48,13 +48,15 @@ inline expected<void, swim_errc> split_brain_resolver::receive(const std::string
                                                                const message& m, steady_time now,
                                                                output& out) {
     stop_if_late(now, out);
-    expected<void, swim_errc> result;
-    if (const auto* const body = std::get_if<swim_message>(&m.body))
-        result = swim_.receive(from, *body, now, swim_out_);
+    if (const auto* const body = std::get_if<swim_message>(&m.body)) {
+        const auto result = swim_.receive(from, *body, now, swim_out_);
+        finish_call(now, out);
+        return result;
+    }
     if (const auto* const body = std::get_if<roster_message>(&m.body))
         dispatch(from, *body, now, out);
     finish_call(now, out);
-    return result;
+    return {};
 }
 
 inline void split_brain_resolver::tick(steady_time now, output& out) {

@@ -151,7 +151,7 @@ void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
     covered_ = unsynced_.size();
     syncing_keys_.insert(unsynced_keys_);
     unsynced_keys_.clear();
-    out.events.push_back({.event = sync_request()});
+    out.events.emplace_back().event = sync_request();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -167,7 +167,7 @@ void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> resu
                 is_mark_unwritten_ = true;
             } else if (a->ready_for == view_.number()) {
                 counts_.ready_for = a->ready_for;
-                out.events.push_back({.event = ready_for_change{a->ready_for}});
+                out.events.emplace_back().event = ready_for_change{a->ready_for};
             }
         } else if (result.has_value())
             answer(a->to, a->what.request, std::move(a->what.what), out);
