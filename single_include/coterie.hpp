@@ -2125,13 +2125,7 @@ public:
 
     template <class... Args>
     [[COTERIE_DETAIL_ALWAYS_INLINE]] T& emplace_back(Args&&... args) {
-        if (size_ == capacity_) [[unlikely]] {
-
-            constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
-                                          : sizeof(T) <= 32 ? 4
-                                                            : 2;
-            reallocate(2 * size() < least ? least : 2 * size());
-        }
+        make_room();
         const std::uint32_t size = size_;
         T* const added = ::new (static_cast<void*>(data_ + size)) T(std::forward<Args>(args)...);
         size_ = size + 1;
@@ -2143,6 +2137,7 @@ public:
     [[gnu::noinline, gnu::flatten]] void insert(const T* before, T x) {
         const auto at = static_cast<std::size_t>(before - data_);
         if (at == size_) return push_back(std::move(x));
+        make_room();
         emplace_back(T(std::move(back())));
         T* const gap = data_ + at;
         T* to = end() - 2;
@@ -2181,6 +2176,16 @@ private:
         }
     }
 
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void make_room() {
+        if (size_ == capacity_) [[unlikely]] {
+
+            constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
+                                          : sizeof(T) <= 32 ? 4
+                                                            : 2;
+            reallocate(2 * size() < least ? least : 2 * size());
+        }
+    }
+
     void truncate(std::uint32_t size) noexcept {
         if constexpr (!std::is_trivially_destructible_v<T>) {
             for (T *x = data_ + size, *const last = end(); x != last; ++x) x->~T();
@@ -2209,7 +2214,7 @@ private:
     }
 
     void take(small_vector& other) noexcept {
-        if (other.data_ != other.buffer()) {
+        if (inline_capacity == 0 || other.data_ != other.buffer()) {
             data_ = std::exchange(other.data_, other.buffer());
             capacity_ = std::exchange(other.capacity_, inline_capacity);
             size_ = std::exchange(other.size_, 0);
@@ -69009,13 +69014,15 @@ inline expected<void, swim_errc> split_brain_resolver::receive(const std::string
                                                                const message& m, steady_time now,
                                                                output& out) {
     stop_if_late(now, out);
-    expected<void, swim_errc> result;
-    if (const auto* const body = std::get_if<swim_message>(&m.body))
-        result = swim_.receive(from, *body, now, swim_out_);
+    if (const auto* const body = std::get_if<swim_message>(&m.body)) {
+        const auto result = swim_.receive(from, *body, now, swim_out_);
+        finish_call(now, out);
+        return result;
+    }
     if (const auto* const body = std::get_if<roster_message>(&m.body))
         dispatch(from, *body, now, out);
     finish_call(now, out);
-    return result;
+    return {};
 }
 
 inline void split_brain_resolver::tick(steady_time now, output& out) {
@@ -81667,7 +81674,7 @@ void basic_replica<Key, Value, Mistakes>::begin_sync(output& out) {
     covered_ = unsynced_.size();
     syncing_keys_.insert(unsynced_keys_);
     unsynced_keys_.clear();
-    out.events.push_back({.event = sync_request()});
+    out.events.emplace_back().event = sync_request();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -81683,7 +81690,7 @@ void basic_replica<Key, Value, Mistakes>::synced(expected<void, store_errc> resu
                 is_mark_unwritten_ = true;
             } else if (a->ready_for == view_.number()) {
                 counts_.ready_for = a->ready_for;
-                out.events.push_back({.event = ready_for_change{a->ready_for}});
+                out.events.emplace_back().event = ready_for_change{a->ready_for};
             }
         } else if (result.has_value())
             answer(a->to, a->what.request, std::move(a->what.what), out);

@@ -78,13 +78,7 @@ public:
     /// Requires: no argument refers to an element.
     template <class... Args>
     [[COTERIE_DETAIL_ALWAYS_INLINE]] T& emplace_back(Args&&... args) {
-        if (size_ == capacity_) [[unlikely]] {
-            // Small elements start with a cache line, since each growth costs more than that memory.
-            constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
-                                          : sizeof(T) <= 32 ? 4
-                                                            : 2;
-            reallocate(2 * size() < least ? least : 2 * size());
-        }
+        make_room();
         const std::uint32_t size = size_;
         T* const added = ::new (static_cast<void*>(data_ + size)) T(std::forward<Args>(args)...);
         size_ = size + 1;
@@ -97,6 +91,7 @@ public:
     [[gnu::noinline, gnu::flatten]] void insert(const T* before, T x) {
         const auto at = static_cast<std::size_t>(before - data_);
         if (at == size_) return push_back(std::move(x));
+        make_room();  // The allocation may throw, so it comes before any element is moved.
         emplace_back(T(std::move(back())));
         T* const gap = data_ + at;
         T* to = end() - 2;
@@ -135,6 +130,16 @@ private:
         }
     }
 
+    [[COTERIE_DETAIL_ALWAYS_INLINE]] void make_room() {
+        if (size_ == capacity_) [[unlikely]] {
+            // Small elements start with a cache line, since each growth costs more than that memory.
+            constexpr std::size_t least = sizeof(T) <= 16   ? 64 / sizeof(T)
+                                          : sizeof(T) <= 32 ? 4
+                                                            : 2;
+            reallocate(2 * size() < least ? least : 2 * size());
+        }
+    }
+
     void truncate(std::uint32_t size) noexcept {
         if constexpr (!std::is_trivially_destructible_v<T>) {
             for (T *x = data_ + size, *const last = end(); x != last; ++x) x->~T();
@@ -165,7 +170,7 @@ private:
 
     /// Requires: this one is empty, and not on the heap.
     void take(small_vector& other) noexcept {
-        if (other.data_ != other.buffer()) {
+        if (inline_capacity == 0 || other.data_ != other.buffer()) {
             data_ = std::exchange(other.data_, other.buffer());
             capacity_ = std::exchange(other.capacity_, inline_capacity);
             size_ = std::exchange(other.size_, 0);
