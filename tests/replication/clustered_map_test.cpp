@@ -206,6 +206,7 @@ TEST_CASE("recipe: a cluster of plain maps is converted", "[clustered_map]") {
     REQUIRE(c.change("a", {"a", "b", "d"}).has_value());
     c.world.run_for(seconds(1));
     c.write_all("a");
+    c.first_ring = c["a"].view();
     // A plain map leaves no records of a manager, and the same stores but for the first ring in their labels.
     for (const char* name : {"a", "b", "d"}) {
         c.crash(name);
@@ -216,7 +217,6 @@ TEST_CASE("recipe: a cluster of plain maps is converted", "[clustered_map]") {
         label.first_ring = 0;
         REQUIRE((store.set_label(label) && store.commit() && store.sync()));
     }
-    c.first_ring = c["a"].view();
     c.map_name = "converted";
     c.wipe("c");
     for (const char* name : {"a", "b", "d"}) c.start(name);
