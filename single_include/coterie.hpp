@@ -42399,7 +42399,9 @@ protected:
 
     call_front() = default;
 
-    [[nodiscard]] const Front& front() const noexcept { return static_cast<const Front&>(*this); }
+    [[nodiscard]] auto starter() const noexcept {
+        return typename Front::call_starter{static_cast<const Front&>(*this)};
+    }
 };
 
 template <class P, class Front>
@@ -44031,6 +44033,7 @@ public:
 
 private:
     friend host;
+    friend detail::call_front<hosted>;
     friend typename detail::requests_of<P, hosted>::type;
     template <class Hosted, class Call, class Done>
     friend class detail::typed_call;
@@ -44086,16 +44089,20 @@ private:
     void tear_unless_intact() override;
     void prepare_call() override;
 
-    template <class Call>
-    friend call_id start_call(const hosted& front, Call what, saturated_nanoseconds timeout,
-                              callback<void(typename Call::result)> done) {
+    struct call_starter {
+        const hosted& front;
 
-        auto& self = const_cast<hosted&>(front);
-        return self.call_once(std::move(what), saturating_add(self.now(), timeout),
-                              [done = std::move(done)](typename Call::result result) mutable {
-                                  if (done) done(std::move(result));
-                              });
-    }
+        template <class Call>
+        call_id start(Call what, saturated_nanoseconds timeout,
+                      callback<void(typename Call::result)> done) const {
+
+            auto& self = const_cast<hosted&>(front);
+            return self.call_once(std::move(what), saturating_add(self.now(), timeout),
+                                  [done = std::move(done)](typename Call::result result) mutable {
+                                      if (done) done(std::move(result));
+                                  });
+        }
+    };
 
     template <class Call, class Done>
     call_id call_once(Call what, std::optional<steady_time> deadline, Done done);
@@ -54150,21 +54157,21 @@ public:
 
     template <class Token>
     auto status(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::status_call<raft_status>(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::status_call<raft_status>(), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto leader(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::leader_name_call(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::leader_name_call(), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
                         Token&& token) const {
-        return start_call(this->front(), detail::change_call(std::move(changes)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::change_call(std::move(changes)), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
@@ -54175,8 +54182,8 @@ public:
 
     template <class Token>
     auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::transfer_call(std::move(node)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::transfer_call(std::move(node)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:
@@ -55192,57 +55199,56 @@ public:
 
     template <class Token, class Status = replicated_status>
     auto status(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::status_call<Status>(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::status_call<Status>(), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto member_versions(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::versions_call(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::versions_call(), timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto raise_version(std::uint32_t version, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::raise_call(version), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::raise_call(version), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto submit(typename Machine::command command, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return start_call(this->front(), detail::submit_call<Machine>(std::move(command)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::submit_call<Machine>(std::move(command)), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::read_call<Machine, Query>(std::move(query), true),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(detail::read_call<Machine, Query>(std::move(query), true),
+                                     timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto backup(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::backup_call<Machine>(std::nullopt), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::backup_call<Machine>(std::nullopt), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto continue_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::backup_call<Machine>(number), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::backup_call<Machine>(number), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto cancel_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::cancel_backup_call<Machine>{{}, number}, timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::cancel_backup_call<Machine>{{}, number}, timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto verify_replicas(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::verify_call<Machine>(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::verify_call<Machine>(), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:
@@ -62494,33 +62500,33 @@ public:
     template <class Token>
     auto lock_all(std::vector<std::string> names, lock_options options,
                   saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::lock_call(std::move(names), std::move(options)),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(detail::lock_call(std::move(names), std::move(options)),
+                                     timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto unlock(std::uint64_t lock, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::release_call(lock), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::release_call(lock), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto read(key_range keys, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::list_call(std::move(keys)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::list_call(std::move(keys)), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto commit(transaction t, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::commit_call(std::nullopt, std::move(t)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::commit_call(std::nullopt, std::move(t)), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto guarded(std::uint64_t lock, transaction t, saturated_nanoseconds timeout,
                  Token&& token) const {
-        return start_call(this->front(), detail::commit_call(lock, std::move(t)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::commit_call(lock, std::move(t)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:
@@ -73425,8 +73431,8 @@ public:
     template <class Token>
     auto append(std::vector<std::byte> command, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return start_call(this->front(), detail::append_call(std::move(command)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::append_call(std::move(command)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:
@@ -78064,8 +78070,8 @@ public:
     template <class Change, class Token>
     auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return start_call(this->front(), detail::update_call<Change>(std::move(change), options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(detail::update_call<Change>(std::move(change), options),
+                                     timeout, std::forward<Token>(token));
     }
 
     template <class Query, class Token>
@@ -78080,17 +78086,17 @@ public:
         auto ask = [query = std::move(query)](const auto& replica) mutable -> value {
             return query(replica.state());
         };
-        return start_call(this->front(),
-                          detail::read_call<value, decltype(ask)>(std::move(ask), replicas),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::read_call<value, decltype(ask)>(std::move(ask), replicas), timeout,
+            std::forward<Token>(token));
     }
 
     template <class Change, class Token>
     auto transfer_quota(std::string peer, Change change, saturated_nanoseconds timeout,
                         Token&& token) const {
-        return start_call(this->front(),
-                          detail::update_call<Change, true>(std::move(change), {}, std::move(peer)),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::update_call<Change, true>(std::move(change), {}, std::move(peer)), timeout,
+            std::forward<Token>(token));
     }
 
     template <class Select, class Token>
@@ -78099,14 +78105,13 @@ public:
             return replica.quota_holders(select(replica.state()));
         };
         using call = detail::read_call<std::vector<quota_holder>, decltype(ask)>;
-        return start_call(this->front(), call(std::move(ask), 0), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(call(std::move(ask), 0), timeout, std::forward<Token>(token));
     }
 
     template <class Token>
     auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::reclaim_call(std::move(node)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::reclaim_call(std::move(node)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:
@@ -78749,13 +78754,13 @@ public:
 
     template <class Token>
     auto change(placement::hash_ring next, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::change_call(std::move(next)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::change_call(std::move(next)), timeout,
+                                     std::forward<Token>(token));
     }
 
     template <class Token>
     auto abort_change(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::abort_call(), timeout, std::forward<Token>(token));
+        return this->starter().start(detail::abort_call(), timeout, std::forward<Token>(token));
     }
 };
 
@@ -80088,17 +80093,17 @@ public:
     template <class Token>
     auto read(Key key, const read_options& options, saturated_nanoseconds timeout,
               Token&& token) const {
-        return start_call(this->front(),
-                          detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::map_read<Key, Value>(std::move(key), std::nullopt, options), timeout,
+            std::forward<Token>(token));
     }
 
     template <class Token>
     auto read_since(Key key, Value seen, const read_options& options, saturated_nanoseconds timeout,
                     Token&& token) const {
-        return start_call(this->front(),
-                          detail::map_read<Key, Value>(std::move(key), std::move(seen), options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::map_read<Key, Value>(std::move(key), std::move(seen), options), timeout,
+            std::forward<Token>(token));
     }
 
     template <class Token>
@@ -80111,9 +80116,9 @@ public:
     template <class Token>
     auto write(Key key, typename Value::update update, const write_options& options,
                saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(),
-                          detail::map_write<Key, Value>(std::move(key), std::move(update), options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
+            std::forward<Token>(token));
     }
 
 protected:

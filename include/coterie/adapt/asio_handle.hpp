@@ -71,47 +71,52 @@ public:
     /// what has no call of its own, such as the status.
     template <class F, class Token>
     auto call(F f, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(*this, detail::function_call<P, F>(std::move(f)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::function_call<P, F>(std::move(f)), timeout,
+                                     std::forward<Token>(token));
     }
 
     /// Calls `host::wait_until_ready`, which is about all protocols of the node.
     template <class Token>
     auto wait_until_ready(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(*this, detail::ready_call(target_, timeout), no_limit,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::ready_call(target_, timeout), no_limit,
+                                     std::forward<Token>(token));
     }
 
     /// Saves a `replicated` state in a file that only its owner may read. Only a whole backup replaces an older file. The
     /// result is the index of its last entry. Requires: adapt/asio_backup.hpp is included. Causes: those of `backup`; storage.
     template <class Token>
     auto backup_to_file(std::string path, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(*this, detail::backup_file_call<P>(*this, std::move(path)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::backup_file_call<P>(*this, std::move(path)), timeout,
+                                     std::forward<Token>(token));
     }
 
 private:
     friend detail::backup_file_call<P>;
     template <packet_seal Seal>
     friend class basic_asio_host;
+    friend coterie::detail::call_front<asio_handle>;
 
     asio_handle(std::shared_ptr<detail::call_mailbox> mailbox, hosted<P>& target) noexcept
         : mailbox_(std::move(mailbox)), target_(&target) {}
 
-    template <class Call, detail::timed_token Token>
-    friend auto start_call(const asio_handle& self, Call what, saturated_nanoseconds timeout,
-                           Token&& token, detail::cancel_time cancel = {}) {
-        auto inner = detail::unwrap_timed_token(std::forward<Token>(token), cancel);
-        return start_call(self, std::move(what), timeout, std::move(inner), cancel);
-    }
+    struct call_starter {
+        const asio_handle& handle;
 
-    template <class Call, class Token>
-    friend auto start_call(const asio_handle& self, Call what, saturated_nanoseconds timeout,
-                           Token&& token, detail::cancel_time cancel = {}) {
-        // A coroutine's call begins only when it is awaited, and so does its timeout.
-        return asio::async_initiate<Token, void(typename Call::result)>(
-            self.initiation(timeout, cancel), token, std::move(what));
-    }
+        template <class Call, detail::timed_token Token>
+        auto start(Call what, saturated_nanoseconds timeout, Token&& token,
+                   detail::cancel_time cancel = {}) const {
+            auto inner = detail::unwrap_timed_token(std::forward<Token>(token), cancel);
+            return start(std::move(what), timeout, std::move(inner), cancel);
+        }
+
+        template <class Call, class Token>
+        auto start(Call what, saturated_nanoseconds timeout, Token&& token,
+                   detail::cancel_time cancel = {}) const {
+            // A coroutine's call begins only when it is awaited, and so does its timeout.
+            return asio::async_initiate<Token, void(typename Call::result)>(
+                handle.initiation(timeout, cancel), token, std::move(what));
+        }
+    };
 
     [[nodiscard]] auto initiation(saturated_nanoseconds timeout, detail::cancel_time cancel) const {
         return [self = *this, timeout, cancel](auto handler, auto what) {

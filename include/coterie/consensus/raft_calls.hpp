@@ -27,14 +27,14 @@ public:
     /// The result is this node's `raft_status`.
     template <class Token>
     auto status(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::status_call<raft_status>(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::status_call<raft_status>(), timeout,
+                                     std::forward<Token>(token));
     }
     /// The result is the name of the node that this one takes for the leader. It waits for one. Causes: removed.
     template <class Token>
     auto leader(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::leader_name_call(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::leader_name_call(), timeout,
+                                     std::forward<Token>(token));
     }
 
     /// Changes the members, after any change or transfer that is in progress. The result is the new `configuration`. It
@@ -45,8 +45,8 @@ public:
     template <class Token>
     auto change_members(std::vector<member_change> changes, saturated_nanoseconds timeout,
                         Token&& token) const {
-        return start_call(this->front(), detail::change_call(std::move(changes)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::change_call(std::move(changes)), timeout,
+                                     std::forward<Token>(token));
     }
     /// Makes one node a voter or a learner, or removes it. See `change_members`.
     template <class Token>
@@ -60,8 +60,8 @@ public:
     /// Call it on the leader. Causes: not_leader, unknown_member, transfer_failed.
     template <class Token>
     auto transfer_to(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::transfer_call(std::move(node)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::transfer_call(std::move(node)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:

@@ -32,24 +32,23 @@ public:
     /// The result is this node's `replicated_status`, also if the protocol has stopped.
     template <class Token, class Status = replicated_status>
     auto status(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::status_call<Status>(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::status_call<Status>(), timeout,
+                                     std::forward<Token>(token));
     }
 
     /// Asks all members for their versions. The result has a `member_version` for each. It waits for an election timeout
     /// if one is silent. Causes: removed; unknown_member if this node knows no cluster yet.
     template <class Token>
     auto member_versions(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::versions_call(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::versions_call(), timeout, std::forward<Token>(token));
     }
     /// Raises the cluster's version to at least `version`, from any member. Then no member can be rolled back below it.
     ///
     /// It waits until all members have reported their versions. Causes: old_member; those of `change_members`.
     template <class Token>
     auto raise_version(std::uint32_t version, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::raise_call(version), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::raise_call(version), timeout,
+                                     std::forward<Token>(token));
     }
 
     /// Has a command applied once, on all nodes. The result is what `apply` has returned. After a timeout or a
@@ -59,8 +58,8 @@ public:
     template <class Token>
     auto submit(typename Machine::command command, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return start_call(this->front(), detail::submit_call<Machine>(std::move(command)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::submit_call<Machine>(std::move(command)), timeout,
+                                     std::forward<Token>(token));
     }
 
     /// Reads linearizably. The result is what `query(const Machine&)` returns. The query runs on the host's thread, when the
@@ -69,35 +68,35 @@ public:
     /// It waits for a leader. Causes: no_leader, if it has timed out without one; busy; unreadable; storage_failed.
     template <class Query, class Token>
     auto read(Query query, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::read_call<Machine, Query>(std::move(query), true),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(detail::read_call<Machine, Query>(std::move(query), true),
+                                     timeout, std::forward<Token>(token));
     }
 
     /// Begins a backup. The result is its first `backup_part`. Requires: consensus/backup.hpp is included. Causes: see
     /// basic_replicated::backup. Its timeout or cancellation ends the backup, as does that of `continue_backup`.
     template <class Token>
     auto backup(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::backup_call<Machine>(std::nullopt), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::backup_call<Machine>(std::nullopt), timeout,
+                                     std::forward<Token>(token));
     }
     /// Gets the next part of a backup. Causes: see basic_replicated::continue_backup.
     template <class Token>
     auto continue_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::backup_call<Machine>(number), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::backup_call<Machine>(number), timeout,
+                                     std::forward<Token>(token));
     }
     /// Ends a backup whose next part nobody wants, and frees its memory. The result has no value.
     template <class Token>
     auto cancel_backup(std::uint64_t number, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::cancel_backup_call<Machine>{{}, number}, timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::cancel_backup_call<Machine>{{}, number}, timeout,
+                                     std::forward<Token>(token));
     }
     /// Compares the states of all members at one index. The result is a `verification`. Requires: consensus/verify.hpp is
     /// included. Causes: see basic_replicated::verify_replicas.
     template <class Token>
     auto verify_replicas(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::verify_call<Machine>(), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::verify_call<Machine>(), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:

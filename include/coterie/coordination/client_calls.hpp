@@ -39,36 +39,36 @@ public:
     template <class Token>
     auto lock_all(std::vector<std::string> names, lock_options options,
                   saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::lock_call(std::move(names), std::move(options)),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(detail::lock_call(std::move(names), std::move(options)),
+                                     timeout, std::forward<Token>(token));
     }
     /// Gives back the lock with this number. The result is the event `released`. The cause is `refused` if the lock is no
     /// longer held.
     template <class Token>
     auto unlock(std::uint64_t lock, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::release_call(lock), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::release_call(lock), timeout,
+                                     std::forward<Token>(token));
     }
 
     /// Reads all keys of a range. The result is the event `listed`.
     template <class Token>
     auto read(key_range keys, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::list_call(std::move(keys)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::list_call(std::move(keys)), timeout,
+                                     std::forward<Token>(token));
     }
     /// Carries out a transaction once. The result is the event `committed`. The cause is `refused` if a condition does not
     /// hold.
     template <class Token>
     auto commit(transaction t, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::commit_call(std::nullopt, std::move(t)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::commit_call(std::nullopt, std::move(t)), timeout,
+                                     std::forward<Token>(token));
     }
     /// Carries out a transaction if the lock with this number is still held. See `commit`.
     template <class Token>
     auto guarded(std::uint64_t lock, transaction t, saturated_nanoseconds timeout,
                  Token&& token) const {
-        return start_call(this->front(), detail::commit_call(lock, std::move(t)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::commit_call(lock, std::move(t)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:

@@ -177,6 +177,7 @@ public:
 
 private:
     friend host;
+    friend detail::call_front<hosted>;
     friend typename detail::requests_of<P, hosted>::type;
     template <class Hosted, class Call, class Done>
     friend class detail::typed_call;
@@ -233,16 +234,21 @@ private:
     void tear_unless_intact() override;
     void prepare_call() override;
 
-    template <class Call>
-    friend call_id start_call(const hosted& front, Call what, saturated_nanoseconds timeout,
-                              callback<void(typename Call::result)> done) {
-        // The functions of the calls are const for the sake of handles. No hosted object is.
-        auto& self = const_cast<hosted&>(front);
-        return self.call_once(std::move(what), saturating_add(self.now(), timeout),
-                              [done = std::move(done)](typename Call::result result) mutable {
-                                  if (done) done(std::move(result));
-                              });
-    }
+    struct call_starter {
+        const hosted& front;
+
+        template <class Call>
+        call_id start(Call what, saturated_nanoseconds timeout,
+                      callback<void(typename Call::result)> done) const {
+            // The functions of the calls are const for the sake of handles. No hosted object is.
+            auto& self = const_cast<hosted&>(front);
+            return self.call_once(std::move(what), saturating_add(self.now(), timeout),
+                                  [done = std::move(done)](typename Call::result result) mutable {
+                                      if (done) done(std::move(result));
+                                  });
+        }
+    };
+
     /// Begins a call, and carries out the output.
     template <class Call, class Done>
     call_id call_once(Call what, std::optional<steady_time> deadline, Done done);

@@ -63,8 +63,8 @@ public:
     template <class Token>
     auto append(std::vector<std::byte> command, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return start_call(this->front(), detail::append_call(std::move(command)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::append_call(std::move(command)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:

@@ -36,17 +36,17 @@ public:
     template <class Token>
     auto read(Key key, const read_options& options, saturated_nanoseconds timeout,
               Token&& token) const {
-        return start_call(this->front(),
-                          detail::map_read<Key, Value>(std::move(key), std::nullopt, options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::map_read<Key, Value>(std::move(key), std::nullopt, options), timeout,
+            std::forward<Token>(token));
     }
     /// Reads a key for a client that has seen the value `seen`. It waits for replicas that know no less.
     template <class Token>
     auto read_since(Key key, Value seen, const read_options& options, saturated_nanoseconds timeout,
                     Token&& token) const {
-        return start_call(this->front(),
-                          detail::map_read<Key, Value>(std::move(key), std::move(seen), options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::map_read<Key, Value>(std::move(key), std::move(seen), options), timeout,
+            std::forward<Token>(token));
     }
 
     /// Writes a key, and by default waits for a majority of its replicas. The result is the value that was written.
@@ -60,9 +60,9 @@ public:
     template <class Token>
     auto write(Key key, typename Value::update update, const write_options& options,
                saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(),
-                          detail::map_write<Key, Value>(std::move(key), std::move(update), options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
+            std::forward<Token>(token));
     }
 
 protected:

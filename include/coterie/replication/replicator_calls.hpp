@@ -39,8 +39,8 @@ public:
     template <class Change, class Token>
     auto update(Change change, const update_options& options, saturated_nanoseconds timeout,
                 Token&& token) const {
-        return start_call(this->front(), detail::update_call<Change>(std::move(change), options),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(detail::update_call<Change>(std::move(change), options),
+                                     timeout, std::forward<Token>(token));
     }
 
     /// Calls `query(state)` on the host's thread, and completes with a copy of its result. It asks no peer.
@@ -56,9 +56,9 @@ public:
         auto ask = [query = std::move(query)](const auto& replica) mutable -> value {
             return query(replica.state());
         };
-        return start_call(this->front(),
-                          detail::read_call<value, decltype(ask)>(std::move(ask), replicas),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::read_call<value, decltype(ask)>(std::move(ask), replicas), timeout,
+            std::forward<Token>(token));
     }
 
     /// Makes the update `change(state, me, peer)` with the replica id of a peer, for `bounded_counter::transfer`.
@@ -67,9 +67,9 @@ public:
     template <class Change, class Token>
     auto transfer_quota(std::string peer, Change change, saturated_nanoseconds timeout,
                         Token&& token) const {
-        return start_call(this->front(),
-                          detail::update_call<Change, true>(std::move(change), {}, std::move(peer)),
-                          timeout, std::forward<Token>(token));
+        return this->starter().start(
+            detail::update_call<Change, true>(std::move(change), {}, std::move(peer)), timeout,
+            std::forward<Token>(token));
     }
 
     /// Completes with a `std::vector<quota_holder>` for the bounded counter that `select(state)` returns. It asks no peer.
@@ -79,8 +79,7 @@ public:
             return replica.quota_holders(select(replica.state()));
         };
         using call = detail::read_call<std::vector<quota_holder>, decltype(ask)>;
-        return start_call(this->front(), call(std::move(ask), 0), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(call(std::move(ask), 0), timeout, std::forward<Token>(token));
     }
 
     /// Takes the quota of a node that has crashed for good or has lost its disk, once all other nodes have responded.
@@ -89,8 +88,8 @@ public:
     /// Errors: failed, with a reason, if no start of that name is known and this node does not wait for one.
     template <class Token>
     auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::reclaim_call(std::move(node)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::reclaim_call(std::move(node)), timeout,
+                                     std::forward<Token>(token));
     }
 
 protected:

@@ -122,13 +122,13 @@ public:
     /// superseded, node_missing, ring_fixed.
     template <class Token>
     auto change(placement::hash_ring next, saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::change_call(std::move(next)), timeout,
-                          std::forward<Token>(token));
+        return this->starter().start(detail::change_call(std::move(next)), timeout,
+                                     std::forward<Token>(token));
     }
     /// Aborts the change in progress, and keeps the old ring. Errors: nothing_to_abort, superseded.
     template <class Token>
     auto abort_change(saturated_nanoseconds timeout, Token&& token) const {
-        return start_call(this->front(), detail::abort_call(), timeout, std::forward<Token>(token));
+        return this->starter().start(detail::abort_call(), timeout, std::forward<Token>(token));
     }
 };
 // NOLINTEND(bugprone-crtp-constructor-accessibility)

@@ -5,7 +5,7 @@
 //
 // A protocol has a member template `hosted_calls<Front>`, which derives from `call_front<Front>`. It becomes a base class of
 // `hosted<P>` and of the handle for other threads, so each call is written once. Each of its functions makes a call object,
-// and passes it to `start_call`, which each of these two fronts defines as a friend. A call object derives from `call_type`
+// and passes it to the `call_starter` that each of these two fronts defines. A call object derives from `call_type`
 // and has one of two shapes.
 //
 // It ends with an event, which `hosted_calls::responses_in(event)` recognizes:
@@ -87,7 +87,9 @@ protected:
     // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): Front derives through the class of its protocol
     call_front() = default;
 
-    [[nodiscard]] const Front& front() const noexcept { return static_cast<const Front&>(*this); }
+    [[nodiscard]] auto starter() const noexcept {
+        return typename Front::call_starter{static_cast<const Front&>(*this)};
+    }
 };
 
 /// The calls of a protocol, or an empty class if it has none.
