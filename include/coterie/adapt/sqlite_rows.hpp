@@ -193,8 +193,7 @@ private:
                                 std::span<const std::byte> value) noexcept;
     static bool matches_sum(std::uint64_t number, std::span<const std::byte> key,
                             std::span<const std::byte> row) noexcept;
-    std::span<const std::byte> row_of(std::uint64_t number, std::span<const std::byte> key,
-                                      std::span<const std::byte> value);
+    std::span<const std::byte> row_of(std::uint32_t sum, std::span<const std::byte> value);
 
     int step(statement& s);
     int take_row(const statement& s);
@@ -253,11 +252,10 @@ inline bool sqlite_rows::matches_sum(std::uint64_t number, std::span<const std::
                sum_of(number, key, row.subspan(sum_bytes));
 }
 
-inline std::span<const std::byte> sqlite_rows::row_of(std::uint64_t number,
-                                                      std::span<const std::byte> key,
+inline std::span<const std::byte> sqlite_rows::row_of(std::uint32_t sum,
                                                       std::span<const std::byte> value) {
     row_.resize(sum_bytes + value.size());
-    coterie::detail::store<std::endian::little>(sum_of(number, key, value), row_.data());
+    coterie::detail::store<std::endian::little>(sum, row_.data());
     std::copy(value.begin(), value.end(), row_.begin() + sum_bytes);
     return row_;
 }
@@ -331,7 +329,7 @@ inline int sqlite_rows::put(std::uint64_t number, std::span<const std::byte> key
     forget_damage(number, key);
     put_.bind(1, signed_of(number));
     put_.bind(2, key);
-    put_.bind(3, row_of(number, key, value));
+    put_.bind(3, row_of(sum_of(number, key, value), value));
     return after_write(put_.run());
 }
 
@@ -349,18 +347,15 @@ inline int sqlite_rows::set_mark(std::uint64_t mark) {
 }
 
 inline int sqlite_rows::write_metadata(std::int64_t id, std::span<const std::byte> what) {
-    row_.resize(sum_bytes + what.size());
-    coterie::detail::store<std::endian::little>(crc32c(what), row_.data());
-    std::copy(what.begin(), what.end(), row_.begin() + sum_bytes);
     mark_put_.bind(1, id);
-    mark_put_.bind(2, row_);
+    mark_put_.bind(2, row_of(crc32c(what), what));
     return after_write(mark_put_.run());
 }
 
 inline int sqlite_rows::write_recent(statement& s, std::uint64_t number,
                                      std::span<const std::byte> what) {
     s.bind(1, static_cast<std::int64_t>(number));
-    s.bind(2, row_of(number, {}, what));
+    s.bind(2, row_of(sum_of(number, {}, what), what));
     return after_write(s.run());
 }
 
