@@ -28,14 +28,18 @@ struct copied_text {
 
 static_assert(detail::small_vector<copied_text, 2>::inline_capacity == 0);
 
-template <class T, class Make>
+struct tree {
+    detail::heap_vector<tree> children;
+};
+
+template <class T, std::size_t Inline, class Make>
 void check_as_vector(Make make) {
     std::mt19937_64 random(test::seed());
-    detail::small_vector<T, 2> ours;
+    detail::small_vector<T, Inline> ours;
     std::vector<T> plain;
     for (std::size_t step = 0; step < 3'000; ++step) {
         const auto at = static_cast<std::ptrdiff_t>(random() % (plain.size() + 1));
-        const auto what = random() % 10;
+        const auto what = random() % 12;
         if (what < 3) {
             ours.push_back(make(step));
             plain.push_back(make(step));
@@ -50,6 +54,15 @@ void check_as_vector(Make make) {
             plain.erase(plain.begin() + at, plain.end());
             ours.shrink_to_fit();
             REQUIRE((ours.heap_bytes() == 0) == (plain.size() <= ours.inline_capacity));
+        } else if (what == 8 && !plain.empty()) {
+            ours.pop_back();
+            plain.pop_back();
+        } else if (what == 9) {
+            std::size_t asked = 0;
+            const auto is_third = [&asked](const T& /*element*/) { return ++asked % 3 == 0; };
+            ours.erase_if(is_third);
+            REQUIRE(std::exchange(asked, 0) == plain.size());
+            std::erase_if(plain, is_third);
         } else {
             auto copy = ours;
             const auto moved = std::move(ours);
@@ -64,7 +77,15 @@ void check_as_vector(Make make) {
 
 TEST_CASE("a small_vector is a vector, inline and on the heap") {
     const auto text = [](std::size_t i) { return std::string(i % 40, 'x') + std::to_string(i); };
-    check_as_vector<std::size_t>([](std::size_t i) { return i; });
-    check_as_vector<std::string>(text);
-    check_as_vector<copied_text>([&text](std::size_t i) { return copied_text(text(i)); });
+    check_as_vector<std::size_t, 2>([](std::size_t i) { return i; });
+    check_as_vector<std::string, 2>(text);
+    check_as_vector<std::string, 0>(text);
+    check_as_vector<copied_text, 2>([&text](std::size_t i) { return copied_text(text(i)); });
+}
+
+TEST_CASE("a heap_vector may hold the type that it is a member of") {
+    tree root;
+    root.children.emplace_back().children.emplace_back();
+    const tree copy = root;
+    REQUIRE(copy.children.front().children.size() == 1);
 }

@@ -33,6 +33,7 @@
 #include <coterie/consensus/session_table.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
@@ -488,7 +489,7 @@ private:
         steady_time::min();  // A state above its limit is measured again then.
 
     // Commands without an answer; those before `begin_` are gone. The number of the one at `begin_` is `first_`.
-    std::vector<request> requests_;
+    coterie::detail::heap_vector<request> requests_;
     std::size_t begin_ = 0;
     std::uint64_t first_ = 1;
     std::uint64_t last_sent_ = 0;     // No command with a higher number has left this node.

@@ -13,6 +13,7 @@
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/transfer_window.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -70,7 +71,7 @@ private:
         std::uint64_t last;
         std::size_t bytes;
     };
-    std::vector<append> sent_;
+    coterie::detail::heap_vector<append> sent_;
     std::size_t begin_ = 0;
     std::size_t bytes_ = 0;
 };

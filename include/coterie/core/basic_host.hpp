@@ -23,6 +23,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_table.hpp>
 #include <coterie/core/detail/host_observer.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/try_catch.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/expected.hpp>
@@ -239,7 +240,7 @@ private:
         steady_time deadline;
         std::string left_by_protocols;
         std::string left_behind;
-        std::vector<callback<void(bool)>> callbacks;
+        detail::heap_vector<callback<void(bool)>> callbacks;
     };
     struct ready_wait {
         steady_time since;
@@ -321,11 +322,11 @@ private:
     std::uint64_t boot_;
     rng random_;
     host_status status_;
-    std::vector<std::unique_ptr<detail::any_hosted>> protocols_;
+    detail::heap_vector<std::unique_ptr<detail::any_hosted>> protocols_;
     // With these two, a message or an alarm costs nearly the same however many protocols there are.
     std::map<std::string, std::size_t, std::less<>> places_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
-    std::vector<detail::any_hosted*> due_;
+    detail::heap_vector<detail::any_hosted*> due_;
     timer_map timers_;
     timer_map::node_type spare_timer_;
     std::uint64_t last_timer_ = 0;
@@ -336,10 +337,11 @@ private:
     std::unique_ptr<detail::host_observer> observer_;  // set by adapt::on_log
 
     // Callbacks that could not run at once. They need no timer, because they also run after `halt`.
-    std::vector<detail::any_hosted*> deferring_;
+    detail::heap_vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
-    std::vector<callback<void()>> thrown_;    // Each of them throws an exception of users' code.
+    detail::heap_vector<callback<void()>>
+        thrown_;                              // Each of them throws an exception of users' code.
     std::optional<std::string> stop_reason_;  // why calls are refused
     std::string failure_;
     callback_slot<const std::string&> failure_handler_;
@@ -347,7 +349,7 @@ private:
 
     stop_state stop_;
     int protocols_on_stack_ = 0;
-    std::vector<ready_wait> ready_waits_;
+    detail::heap_vector<ready_wait> ready_waits_;
     steady_time check_ready_at_ = steady_time::max();
 };
 

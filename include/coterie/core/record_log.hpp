@@ -41,6 +41,7 @@
 #include <coterie/core/detail/log_progress.hpp>
 #include <coterie/core/detail/record_frame.hpp>
 #include <coterie/core/detail/segment_reader.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/succeeds.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
@@ -219,7 +220,7 @@ private:
     bool was_created_ = false;
 
     // In order; each holds the records up to the first of the next one. There is always one.
-    std::vector<segment> segments_;
+    detail::heap_vector<segment> segments_;
     // Whether the last segment is this process's own.
     bool appending_ = false;
     // The files that `repair` removes, until it has succeeded.

@@ -28,6 +28,7 @@
 #include <vector>
 
 #include <coterie/core/detail/deprecated.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/file_system.hpp>
 #include <coterie/core/random.hpp>
@@ -160,7 +161,7 @@ private:
     struct content {
         bytes seen;
         bytes durable;
-        std::vector<write> unsynced;
+        coterie::detail::heap_vector<write> unsynced;
         std::uint64_t changed = 0;
     };
     /// A change of names that is not durable: `name` is that file, and `gone` is none.
@@ -195,7 +196,7 @@ private:
     std::map<file_id, content> contents_;
     name_table names_;
     name_table durable_names_;
-    std::vector<renaming> renamings_;
+    coterie::detail::heap_vector<renaming> renamings_;
     file_id last_file_ = 0;
     /// Counts changes.
     std::uint64_t time_ = 0;
@@ -319,12 +320,11 @@ COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from
 
 template <class Affected>
 void disk::make_names_durable(Affected affected) {
-    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
+    renamings_.erase_if([&](const renaming& r) {
         const bool now = affected(r);
         if (now) apply(durable_names_, r);
         return now;
     });
-    renamings_.erase(done, renamings_.end());
     forget_nameless();
 }
 

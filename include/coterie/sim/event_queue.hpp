@@ -13,10 +13,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <utility>
-#include <vector>
+#include <vector>  // IWYU pragma: keep (programs may rely on it)
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
@@ -72,7 +73,7 @@ public:
     /// Removes all events for which `is_unwanted` returns true. Complexity: linear.
     template <std::predicate<const Event&> P>
     void erase_if(P is_unwanted) {
-        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
+        heap_.erase_if([&](const item& i) { return is_unwanted(i.what); });
         for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
             if (i < heap_.size()) sift_down(i);
     }
@@ -119,7 +120,7 @@ private:
         heap_[i] = std::move(moving);
     }
 
-    std::vector<item> heap_;
+    coterie::detail::heap_vector<item> heap_;
     std::uint64_t next_sequence_ = 0;
 };
 

@@ -38,6 +38,7 @@
 #include <coterie/core/callback.hpp>  // IWYU pragma: keep
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/sim/detail/anchor.hpp>
@@ -199,7 +200,7 @@ private:
     rng random_;
     detail::slot_table<flight> flights_;
     std::vector<std::uint32_t> held_;
-    std::vector<mailbox> mailboxes_;
+    coterie::detail::heap_vector<mailbox> mailboxes_;
     /// By from and to.
     std::map<std::pair<trace::node_id, trace::node_id>, pipe> pipes_;
     bool is_stream_;
@@ -411,7 +412,9 @@ void network<Message>::tell(trace::trace_kind kind, trace::node_id at, trace::no
 
 template <class Message>
 auto network<Message>::mailbox_of(const node& self) -> mailbox& {
-    if (mailboxes_.size() <= self.id()) mailboxes_.resize(world_->node_count());
+    if (mailboxes_.size() <= self.id()) {
+        while (mailboxes_.size() < world_->node_count()) mailboxes_.emplace_back();
+    }
     mailbox& box = mailboxes_[self.id()];
     if (box.incarnation != self.incarnation()) {
         box = mailbox{};

@@ -18,10 +18,10 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/entropy.hpp>
 #include <coterie/core/expected.hpp>
@@ -206,10 +206,10 @@ private:
     std::uint32_t generation_ = 0;
     std::size_t cancelled_ = 0;
     /// The true times at which the world will wake the node, the earliest last.
-    std::vector<steady_time> wakes_;
-    std::vector<detail::event> deferred_;
+    coterie::detail::heap_vector<steady_time> wakes_;
+    coterie::detail::heap_vector<detail::event> deferred_;
     /// The messages that the program was made to send while it stood still.
-    std::vector<detail::event> unsent_;
+    coterie::detail::heap_vector<detail::event> unsent_;
 };
 
 // --- details ---------------------------------------------------------------------------------------

@@ -41,6 +41,7 @@
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/detail/type_tag.hpp>
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/nothing.hpp>
@@ -236,8 +237,8 @@ private:
     wall_time start_;
     detail::world_events events_;
     detail::slot_table<callback<void()>> callbacks_;
-    std::vector<std::unique_ptr<node>> nodes_;
-    std::vector<detail::any_network*> networks_;
+    coterie::detail::heap_vector<std::unique_ptr<node>> nodes_;
+    coterie::detail::heap_vector<detail::any_network*> networks_;
     sim::links links_;
     /// Of each node, its part in the last partition; empty if there is none.
     std::vector<std::uint32_t> part_of_;
@@ -357,12 +358,12 @@ COTERIE_DETAIL_DECL world::~world() {
 }
 
 COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
-    std::erase(networks_, &c);
+    networks_.erase_if([&c](const detail::any_network* n) { return n == &c; });
     events_.forget(c);
     const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
     for (const auto& n : nodes_) {
-        std::erase_if(n->deferred_, is_its);
-        std::erase_if(n->unsent_, is_its);
+        n->deferred_.erase_if(is_its);
+        n->unsent_.erase_if(is_its);
     }
 }
 

@@ -26,6 +26,7 @@
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/error.hpp>
 #include <coterie/trace/node_id.hpp>
 #include <coterie/trace/trace_hash.hpp>
@@ -224,7 +225,7 @@ private:
 
     /// Some events, and their texts in a row.
     struct block {
-        std::vector<entry> events;
+        coterie::detail::heap_vector<entry> events;
         std::string texts;
 
         void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,

@@ -25,6 +25,7 @@
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/protocol.hpp>
@@ -207,7 +208,7 @@ struct raft_state {
     persist_token ballot_token_ = 0;
     persist_token identity_token_ = 0;
     std::uint64_t durable_ = 0;  // the last entry that is on the disk
-    std::vector<write> writes_;
+    coterie::detail::heap_vector<write> writes_;
     record_positions positions_;
 
     // Members.
@@ -267,7 +268,7 @@ struct raft_state {
     bool is_state_wanted_ = false;
 
     // Reads, and how fresh this node's state is.
-    std::vector<waiting_read> reads_;
+    coterie::detail::heap_vector<waiting_read> reads_;
     std::uint64_t last_read_ = 0;
     // The request in flight to the leader ends with this read; 0: there is none.
     std::uint64_t asked_read_ = 0;
@@ -295,7 +296,8 @@ struct raft_state {
     std::uint64_t timeouts_outside_ = 0;
     std::uint64_t next_ticket_ = 0;
     std::uint64_t change_requests_ = 0;
-    std::vector<std::pair<std::uint64_t, change_outcome>> outcomes_;  // with their terms
+    coterie::detail::heap_vector<std::pair<std::uint64_t, change_outcome>>
+        outcomes_;  // with their terms
 
     // Priorities.
     steady_time offer_at_ = steady_time::min();

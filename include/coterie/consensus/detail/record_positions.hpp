@@ -7,8 +7,8 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <vector>
 
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/protocol.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
@@ -42,7 +42,7 @@ private:
 
     void thin_out() noexcept;
 
-    std::vector<record_position> all_;
+    coterie::detail::heap_vector<record_position> all_;
 };
 
 #if COTERIE_DETAIL_DEFINITIONS

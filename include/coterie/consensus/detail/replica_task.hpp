@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
@@ -55,15 +56,18 @@ struct replica_tasks {
     replica_tasks(const replica_tasks& /*other*/) noexcept {}
     replica_tasks(replica_tasks&& other) noexcept : all(std::move(other.all)) {}
     replica_tasks& operator=(replica_tasks other) noexcept {
-        all.swap(other.all);
+        all = std::move(other.all);
         return *this;
     }
     ~replica_tasks() = default;
 
     void settle(R& r, steady_time now, typename R::output& out) {
-        for (auto at = all.begin(); at != all.end();) {
-            const bool goes_on = (*at)->settle(r, now, out);
-            at = goes_on ? at + 1 : all.erase(at);
+        // `erase_if` would leave null pointers in the list if a task throws.
+        for (std::size_t i = 0; i < all.size();) {
+            if (all[i]->settle(r, now, out))
+                ++i;
+            else
+                all.erase(&all[i]);
         }
     }
     [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
@@ -72,7 +76,7 @@ struct replica_tasks {
         return nullptr;
     }
 
-    std::vector<std::unique_ptr<replica_task<R>>> all;
+    coterie::detail::heap_vector<std::unique_ptr<replica_task<R>>> all;
 };
 
 }  // namespace detail

@@ -10,11 +10,11 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/host_timer.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
@@ -112,7 +112,7 @@ private:
     host* host_;
     any_hosted* owner_;
     entries waiting_;
-    std::vector<owned_call> deferred_;
+    heap_vector<owned_call> deferred_;
     // A call that is begun again gets another key, but its caller keeps the first one. This has the present key by serial.
     std::map<std::uint64_t, call_id> moved_;
 };

@@ -17,6 +17,14 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
+/// An element whose move may throw stays on the heap, so that a move of the vector cannot throw.
+template <class T, std::size_t Inline>
+inline constexpr std::uint32_t inline_capacity_for =
+    std::is_nothrow_move_constructible_v<T> && sizeof(T) <= 256 ? Inline : 0;
+/// Without inline elements the type may be incomplete, as in a std::vector.
+template <class T>
+inline constexpr std::uint32_t inline_capacity_for<T, 0> = 0;
+
 /// A part of std::vector, with room for `Inline` elements without an allocation.
 ///
 /// A regular type. A move invalidates pointers to elements, and leaves the source empty.
@@ -25,9 +33,7 @@ class small_vector {
 public:
     using value_type = T;
 
-    /// An element whose move may throw stays on the heap, so that a move of the vector cannot throw.
-    static constexpr std::uint32_t inline_capacity =
-        std::is_nothrow_move_constructible_v<T> && sizeof(T) <= 256 ? Inline : 0;
+    static constexpr std::uint32_t inline_capacity = inline_capacity_for<T, Inline>;
 
     // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would then zero the buffer
     constexpr small_vector() noexcept {}
@@ -64,6 +70,7 @@ public:
     [[nodiscard]] const T* end() const noexcept { return data_ + size_; }
     [[nodiscard]] T& operator[](std::size_t i) noexcept { return data_[i]; }
     [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return data_[i]; }
+    [[nodiscard]] T& front() noexcept { return data_[0]; }
     [[nodiscard]] const T& front() const noexcept { return data_[0]; }
     [[nodiscard]] T& back() noexcept { return data_[size_ - 1]; }
     [[nodiscard]] const T& back() const noexcept { return data_[size_ - 1]; }
@@ -112,6 +119,21 @@ public:
         truncate(static_cast<std::uint32_t>(to - data_));
     }
     void erase(const T* at) { erase(at, at + 1); }
+    /// Removes the elements for which `is_unwanted` holds. It asks once for each element, in order.
+    template <class Predicate>
+    void erase_if(Predicate is_unwanted) {
+        std::uint32_t kept = 0;
+        for (std::uint32_t i = 0; i < size_; ++i) {
+            if (is_unwanted(data_[i])) continue;
+            if (kept != i) data_[kept] = std::move(data_[i]);
+            ++kept;
+        }
+        truncate(kept);
+    }
+    void pop_back() noexcept {
+        COTERIE_ASSERT(!empty());
+        truncate(size_ - 1);
+    }
     void clear() noexcept { truncate(0); }
 
     friend bool operator==(const small_vector& a, const small_vector& b) {
@@ -203,5 +225,9 @@ private:
     std::uint32_t size_ = 0;
     std::uint32_t capacity_ = inline_capacity;
 };
+
+/// The vector of private members. A program compiles far fewer functions for it than for each kind of std::vector.
+template <class T>
+using heap_vector = small_vector<T, 0>;
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail

@@ -273,7 +273,7 @@ COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
         return call == nullptr || !call->deadline_.has_value();
     };
     std::erase_if(waiting_, [&](const auto& entry) { return has_no_deadline(entry.second); });
-    std::erase_if(deferred_, has_no_deadline);
+    deferred_.erase_if(has_no_deadline);
 }
 
 COTERIE_DETAIL_DECL void call_table::retire(const any_call& call) {

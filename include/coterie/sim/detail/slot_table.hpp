@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim::detail {
 
@@ -48,7 +49,7 @@ public:
     [[nodiscard]] std::size_t size() const noexcept { return values_.size() - free_.size(); }
 
 private:
-    std::vector<T> values_;
+    coterie::detail::heap_vector<T> values_;
     std::vector<std::uint32_t> free_;
 };
 

@@ -11,13 +11,13 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/detail/platform.hpp>
+#include <coterie/core/detail/small_vector.hpp>
 #include <coterie/sim/duration_text.hpp>
 #include <coterie/sim/event_queue.hpp>
 #include <coterie/sim/task.hpp>  // IWYU pragma: keep (where there are exceptions)
@@ -146,7 +146,7 @@ private:
     /// How many have happened since the time changed.
     std::uint64_t at_once_ = 0;
     std::uint64_t messages_ = 0;
-    std::vector<callback<void()>> survived_;
+    coterie::detail::heap_vector<callback<void()>> survived_;
     idle_target idle_;
 };
 

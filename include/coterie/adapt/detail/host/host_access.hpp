@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -58,7 +59,7 @@ private:
 
 struct host_access {
     static std::unique_ptr<host_observer>& observer(host& h) noexcept { return h.observer_; }
-    static const std::vector<std::unique_ptr<any_hosted>>& protocols(const host& h) noexcept {
+    static std::span<const std::unique_ptr<any_hosted>> protocols(const host& h) noexcept {
         return h.protocols_;
     }
     template <class UserCode>

@@ -328,7 +328,7 @@ COTERIE_DETAIL_DECL void detail::raft_state::add_read(std::uint64_t number, cons
 
 COTERIE_DETAIL_DECL void detail::raft_state::erase_reads(
     callback<bool(const waiting_read&)> is_over) {
-    std::erase_if(reads_, [&](const waiting_read& r) { return is_over(r); });
+    reads_.erase_if([&](const waiting_read& r) { return is_over(r); });
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS
