@@ -5,6 +5,9 @@
 //
 // A small cluster runs swim through a storm, and then through a calm with small troubles, each with a promise that must hold.
 // `operations` of the setup is how many troubles there are.
+//
+// swarm_test.cpp cannot replace this cluster. It checks that the members agree in the end, and so misses the mutants
+// that cause false failures, slow dissemination or oversized datagrams.
 
 #include <algorithm>
 #include <chrono>

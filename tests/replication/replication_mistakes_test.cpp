@@ -8,6 +8,9 @@
 // A few nodes hold three copies of a few keys, through a storm and then through a calm. Clients go from node to node. What was
 // promised depends on the seed (`promise`), and is judged at each answer: values are lattices, so "sees a write" is <=.
 // `operations` of the setup is how many reads and writes there are.
+//
+// map_swarm.hpp cannot replace this cluster. Its clients use neither PR, PW, zones nor `read_since`, and its runs end
+// before a tombstone expires.
 
 #include <algorithm>
 #include <array>
