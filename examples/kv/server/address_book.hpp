@@ -8,6 +8,8 @@
 // cluster. So a book counts only for the addresses with which it was written.
 //
 // The host saves addresses too, but it discards those of a founder on a free port, and folders before 0.3.0 lack them.
+// The host also does not report whether it has any. A founder that has lost its log needs that fact, so that it does
+// not found a second cluster.
 
 #include <map>
 #include <string>
