@@ -55,7 +55,9 @@ runs runs_of(const std::set<std::uint64_t>& counters) {
 std::vector<std::byte> encoded(const runs& x) {
     std::vector<std::byte> bytes;
     writer w(bytes);
-    crdt::detail::encode_runs(w, x);
+    crdt::detail::counter_runs column;
+    for (const counter_run& run : x) column.push_back(run);
+    crdt::detail::encode_runs(w, column);
     return bytes;
 }
 

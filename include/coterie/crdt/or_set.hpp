@@ -144,10 +144,8 @@ private:
         auto* const log = this->log();
         if (log == nullptr) {
             this->state_.store().erase(addition);
-        } else if (auto x = this->state_.store().take(addition)) {
-            typename detail::dot_table<T, Replica>::taken_type taken;
-            taken.add(addition, std::move(*x));
-            log->keep(std::move(taken));
+        } else {
+            log->keep(this->state_.store().take(addition));
         }
     }
 };

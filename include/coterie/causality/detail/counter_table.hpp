@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <coterie/causality/detail/counters_x86.hpp>
+#include <coterie/core/detail/count_leading.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
@@ -183,8 +184,7 @@ private:
     static constexpr std::size_t least_for_vector_code = 5;
 
     [[nodiscard]] std::size_t place_of(const Replica& r) const {
-        return static_cast<std::size_t>(std::lower_bound(replicas_.begin(), replicas_.end(), r) -
-                                        replicas_.begin());
+        return coterie::detail::count_leading(replicas_, [&r](const Replica& x) { return x < r; });
     }
 
     /// The place of a replica, or size().

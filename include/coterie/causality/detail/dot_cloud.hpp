@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -60,7 +59,7 @@ public:
     [[nodiscard]] std::uint64_t last_of(const replica& r) const {
         const auto [c, i] = place_of(r, ~std::uint64_t{0});
         if (c == 0 && i == 0) return 0;
-        const Range& before = i == 0 ? chunks()[c - 1].back() : chunks()[c][i - 1];
+        const Range& before = i == 0 ? chunk_at(c - 1).back() : chunk_at(c)[i - 1];
         return before.replica == r ? before.last : 0;
     }
 
@@ -109,16 +108,18 @@ private:
     };
 
     [[nodiscard]] bool is_split() const { return ranges_.heap.has_value(); }
-    [[nodiscard]] std::span<const chunk> chunks() const {
-        if (is_split()) return ranges_.heap.read().chunks;
-        return {&ranges_.own, 1};
+    [[nodiscard]] std::size_t chunks() const {
+        return is_split() ? ranges_.heap.read().chunks.size() : 1;
+    }
+    [[nodiscard]] const chunk& chunk_at(std::size_t c) const {
+        return is_split() ? ranges_.heap.read().chunks[c] : ranges_.own;
     }
     [[nodiscard]] chunk& chunk_at(std::size_t c) {
         return is_split() ? ranges_.heap.edit().chunks[c] : ranges_.own;
     }
     [[nodiscard]] cursor cursor_at(place p) const {
-        const chunk& ranges = chunks()[p.chunk_index];
-        return {ranges.data() + p.index, &ranges, &chunks().back()};
+        const chunk& ranges = chunk_at(p.chunk_index);
+        return {ranges.data() + p.index, &ranges, &chunk_at(chunks() - 1)};
     }
 
     /// As `from`. Only in the last chunk may the place be after all ranges.
@@ -126,13 +127,16 @@ private:
                                                               std::uint64_t counter) const {
         const auto is_earlier = [&](const Range& x) { return is_before(x, r, counter); };
         const auto ends_before = [&](const chunk& ranges) { return is_earlier(ranges.back()); };
-        const auto all = chunks();
-        const auto c =
-            coterie::detail::count_leading_branchless(all.first(all.size() - 1), ends_before);
-        // The search would wait for one cache line after another.
-        for (std::size_t i = 0; is_split() && i < all[c].size(); i += 2)
-            coterie::detail::prefetch(&all[c][i]);
-        return {c, coterie::detail::count_leading_branchless(all[c], is_earlier)};
+        std::size_t c = 0;
+        if (is_split()) {
+            const auto& all = ranges_.heap.read().chunks;
+            c = std::min(coterie::detail::count_leading_branchless(all, ends_before),
+                         all.size() - 1);
+            // The search would wait for one cache line after another.
+            for (std::size_t i = 0; i < all[c].size(); i += 2)
+                coterie::detail::prefetch(&all[c][i]);
+        }
+        return {c, coterie::detail::count_leading_branchless(chunk_at(c), is_earlier)};
     }
 
     static auto nth(auto& all, std::size_t i) { return all.begin() + std::ptrdiff_t(i); }
@@ -167,7 +171,7 @@ private:
     /// As take_run, from a place on. No earlier range moves.
     std::uint64_t absorb(place start, const replica& r, std::uint64_t last) {
         auto [c, i] = start;
-        for (; c < chunks().size(); ++c, i = 0) {
+        for (; c < chunks(); ++c, i = 0) {
             chunk& ranges = chunk_at(c);
             const auto first = nth(ranges, i);
             auto end = first;

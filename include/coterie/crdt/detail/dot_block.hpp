@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <concepts>
 #include <cstddef>
-#include <span>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -42,11 +41,16 @@ public:
     /// The values, in the order of their slots. From `least_with_holes` values on, there may be holes between them.
     [[nodiscard]] const value_array& values() const noexcept { return values_; }
     [[nodiscard]] std::size_t size() const { return has_holes() ? alive_.count() : values_.size(); }
-    /// Returns the next values that lie side by side, or none.
-    [[nodiscard]] std::span<const held<T>> run_from(const held<T>* at) const noexcept {
+    /// Values that lie side by side.
+    struct run {
+        const held<T>* begin = nullptr;
+        const held<T>* end = nullptr;
+    };
+    /// Returns the next run of values, which is empty at the end of the block.
+    [[nodiscard]] run run_from(const held<T>* at) const noexcept {
         if (!has_holes()) return {at, values_.end()};
         for (auto slot = static_cast<std::size_t>(at - values_.begin()); slot < block_dots; ++slot)
-            if (alive_.test(slot)) return {values_.begin() + slot, 1};
+            if (alive_.test(slot)) return {&values_[slot], &values_[slot] + 1};
         return {};
     }
 

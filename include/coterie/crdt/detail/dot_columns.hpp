@@ -59,8 +59,12 @@ public:
     };
     /// The ordinals of the blocks of one replica, in the order of their numbers.
     using column = std::span<const std::uint32_t>;
-    /// Some rows: the ordinals of their blocks, each with their slots.
-    using selection = coterie::detail::small_vector<std::pair<std::uint32_t, block_mask>, 2>;
+    /// Some rows of one block.
+    struct block_rows {
+        std::uint32_t ordinal;
+        block_mask chosen;
+    };
+    using selection = coterie::detail::small_vector<block_rows, 2>;
 
     /// Rows, one for each dot.
     [[nodiscard]] std::size_t rows() const noexcept { return rows_; }
@@ -213,8 +217,8 @@ public:
                 dot_block<T>& dots = blocks_[*own].dots;
                 rows_ -= dots.size();
                 const coterie::detail::scope_exit count([&] { rows_ += dots.size(); });
-                added.emplace_back(*own, unseen & ~dots.alive());
-                dots.add(added.back().second, from.dots);
+                added.push_back({*own, unseen & ~dots.alive()});
+                dots.add(added.back().chosen, from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
             }
@@ -247,7 +251,7 @@ public:
         }
     }
     /// Returns the ordinals of all blocks: by replica, then by number.
-    [[nodiscard]] std::span<const std::uint32_t> order() const { return order_; }
+    [[nodiscard]] const auto& order() const { return order_; }
     [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
 
     /// Calls `f(dot, value)` for all rows: by replica, then by counter.
@@ -470,7 +474,7 @@ private:
     /// Adds blocks that are in order, and not there. Appends their rows to `added`.
     void link_all(block_array&& fresh, selection& added) {
         added.reserve(added.size() + fresh.size());
-        const auto note = [&](std::uint32_t o) { added.emplace_back(o, blocks_[o].dots.alive()); };
+        const auto note = [&](std::uint32_t o) { added.push_back({o, blocks_[o].dots.alive()}); };
         if (fresh.size() <= 4) {  // Each moves the order after it.
             for (block& b : fresh) note(link(std::move(b)));
             return;

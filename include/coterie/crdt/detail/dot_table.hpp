@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -137,16 +138,6 @@ public:
         return true;
     }
 
-    /// Takes a row out, if it is there.
-    std::optional<held<T>> take(const dot<Replica>& d) {
-        const std::optional<row> r = columns_.find(d);
-        if (!r.has_value()) return std::nullopt;
-        remove_from_index(*r);
-        std::optional<held<T>> x(columns_.take(*r));
-        trim();
-        return x;
-    }
-
     /// Adds the rows of which the dot is not there, by moving.
     void absorb(dot_table&& more) {
         more.columns_.drain([this](const dot<Replica>& d, held<T>&& x) {
@@ -195,7 +186,7 @@ public:
         void for_each_dot(F&& f) const {
             for (const auto& [d, x] : rows_) f(d);
         }
-        void add(const dot<Replica>& d, held<T>&& x) { rows_.emplace_back(d, std::move(x)); }
+        void add(const dot<Replica>& d, held<T>&& x) { rows_.push_back({d, std::move(x)}); }
         void absorb(taken_rows&& more) {
             if (rows_.empty()) {
                 rows_ = std::move(more.rows_);
@@ -206,9 +197,24 @@ public:
 
     private:
         friend class dot_table;
-        coterie::detail::small_vector<std::pair<dot<Replica>, held<T>>, 0> rows_;
+
+        struct taken_row {
+            dot<Replica> at;
+            held<T> value;
+        };
+        coterie::detail::small_vector<taken_row, 0> rows_;
     };
     using taken_type = taken_rows;
+    /// Takes a row out, if it is there.
+    [[nodiscard]] taken_type take(const dot<Replica>& d) {
+        taken_type taken;
+        if (const std::optional<row> r = columns_.find(d)) {
+            remove_from_index(*r);
+            taken.add(d, columns_.take(*r));
+            trim();
+        }
+        return taken;
+    }
     /// All of a table, as what was taken out.
     static taken_type all_of(dot_table&& table) {
         taken_type all;
@@ -328,9 +334,15 @@ public:
 private:
     using row = coterie::detail::row_index::row;
 
+    struct double_key {
+        std::uint64_t code;
+        dot<Replica> event;
+
+        friend auto operator<=>(const double_key&, const double_key&) = default;
+    };
     /// A row of a value that has one with a lesser dot: by its hash, then by its dot.
     struct double_row {
-        std::pair<std::uint64_t, dot<Replica>> key;
+        double_key key;
         row at;
     };
     struct key_of {
@@ -384,8 +396,8 @@ private:
     void for_each_double(std::uint64_t code, row first, F&& f) const {
         if (duplicates_ == 0) return;
         const T& x = columns_.value_of(first);
-        for (auto d = doubles_.lower_bound(std::pair(code, columns_.dot_of(first)));
-             d != doubles_.end() && d->key.first == code; ++d) {
+        for (auto d = doubles_.lower_bound(double_key{code, columns_.dot_of(first)});
+             d != doubles_.end() && d->key.code == code; ++d) {
             if (detail::is_same_key(x, columns_.value_of(d->at)) && !f(d->at)) return;
         }
     }
@@ -408,7 +420,7 @@ private:
         const std::optional<row> first = index_.find(code, has(x));
         if (!first.has_value()) return;
         if (*first != r) {
-            if (!doubles_.erase(std::pair(code, columns_.dot_of(r)))) return;
+            if (!doubles_.erase(double_key{code, columns_.dot_of(r)})) return;
         } else {
             std::optional<row> next;
             for_each_double(code, r, [&next](row d) {
@@ -420,7 +432,7 @@ private:
                 return;
             }
             index_.replace(code, r, *next);
-            doubles_.erase(std::pair(code, columns_.dot_of(*next)));
+            doubles_.erase(double_key{code, columns_.dot_of(*next)});
         }
         duplicates_ -= 1;
     }
@@ -531,9 +543,9 @@ private:
         for (; place_ < columns.order().size(); ++place_, at_ = nullptr) {
             const auto& dots = columns.block_at(columns.order()[place_]).dots;
             const auto run = dots.run_from(at_ == nullptr ? dots.values().begin() : at_);
-            at_ = run.data();
-            end_ = at_ + run.size();
-            if (!run.empty()) return;
+            at_ = run.begin;
+            end_ = run.end;
+            if (at_ != end_) return;
         }
     }
 

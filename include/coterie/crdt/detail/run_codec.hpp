@@ -15,7 +15,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 #include <vector>
 
 #include <coterie/causality/error.hpp>
@@ -34,7 +33,7 @@ struct counter_run {
 using counter_runs = coterie::detail::small_vector<counter_run, 2>;
 
 /// Writes runs. Requires: there is one; they are in order, with a gap between each two; the first > 0.
-void encode_runs(writer& w, std::span<const counter_run> runs);
+void encode_runs(writer& w, const counter_runs& runs);
 
 /// Reads runs; empty where the reader has failed. Errors: limit_exceeded for counters beyond max_counter;
 /// invalid_value for no runs, runs without a gap between them, and the longer form.
@@ -43,7 +42,7 @@ counter_runs decode_runs(reader& r);
 // --- details ---------------------------------------------------------------------------------------
 
 /// Whether a list of the runs is longer than a bitmap.
-inline bool is_shorter_as_bitmap(std::span<const counter_run> runs) {
+inline bool is_shorter_as_bitmap(const counter_runs& runs) {
     const auto bytes_of = [](std::uint64_t number) {
         std::uint64_t bytes = 1;
         for (; number >= 0x80; number >>= 7) ++bytes;
@@ -60,7 +59,7 @@ inline bool is_shorter_as_bitmap(std::span<const counter_run> runs) {
     return as_bitmap < as_list;
 }
 
-inline void encode_runs(writer& w, std::span<const counter_run> runs) {
+inline void encode_runs(writer& w, const counter_runs& runs) {
     const bool is_bitmap = is_shorter_as_bitmap(runs);
     w.boolean(is_bitmap);
     if (!is_bitmap) {
