@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <random>
 #include <string>
 #include <utility>
@@ -88,4 +89,15 @@ TEST_CASE("a heap_vector may hold the type that it is a member of") {
     root.children.emplace_back().children.emplace_back();
     const tree copy = root;
     REQUIRE(copy.children.front().children.size() == 1);
+}
+
+TEST_CASE("a small_vector aligns elements that need more than the default alignment") {
+    struct alignas(256) wide {
+        int number;
+    };
+    coterie::detail::small_vector<wide, 0> all;
+    for (int i = 0; i < 100; ++i) {
+        all.push_back({i});
+        REQUIRE(reinterpret_cast<std::uintptr_t>(all.data()) % alignof(wide) == 0);
+    }
 }

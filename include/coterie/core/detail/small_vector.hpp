@@ -8,15 +8,23 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <new>  // IWYU pragma: keep (placement new)
+#include <new>
 #include <type_traits>
 #include <utility>
-#include <vector>  // IWYU pragma: keep (std::allocator)
 
 #include <coterie/core/assert.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
+// These two serve all element types. A std::allocator would be compiled for each of them.
+[[nodiscard]] inline void* allocate_bytes(std::size_t size, std::size_t alignment) {
+    if (alignment <= __STDCPP_DEFAULT_NEW_ALIGNMENT__) return ::operator new(size);
+    return ::operator new(size, std::align_val_t{alignment});
+}
+inline void free_bytes(void* memory, std::size_t alignment) noexcept {
+    if (alignment <= __STDCPP_DEFAULT_NEW_ALIGNMENT__) return ::operator delete(memory);
+    ::operator delete(memory, std::align_val_t{alignment});
+}
 /// An element whose move may throw stays on the heap, so that a move of the vector cannot throw.
 template <class T, std::size_t Inline>
 inline constexpr std::uint32_t inline_capacity_for =
@@ -141,9 +149,6 @@ public:
     }
 
 private:
-    // NOLINTNEXTLINE(misc-include-cleaner): <vector> has it too, and <memory> costs too much to compile
-    using allocator = std::allocator<T>;
-
     [[nodiscard]] constexpr T* buffer() noexcept {
         if constexpr (inline_capacity == 0) {
             return nullptr;
@@ -170,7 +175,7 @@ private:
     }
     [[COTERIE_DETAIL_ALWAYS_INLINE]] void release() noexcept {
         clear();
-        if (data_ != buffer()) allocator().deallocate(data_, capacity_);
+        if (data_ != buffer()) free_bytes(data_, alignof(T));
     }
 
     /// Copies or moves the elements of another vector. Requires: this one is empty, and has room.
@@ -193,23 +198,25 @@ private:
     /// Requires: this one is empty, and not on the heap.
     void take(small_vector& other) noexcept {
         if (inline_capacity == 0 || other.data_ != other.buffer()) {
-            data_ = std::exchange(other.data_, other.buffer());
-            capacity_ = std::exchange(other.capacity_, inline_capacity);
-            size_ = std::exchange(other.size_, 0);
+            data_ = other.data_;
+            capacity_ = other.capacity_;
+            other.data_ = other.buffer();
+            other.capacity_ = inline_capacity;
         } else if constexpr (inline_capacity != 0) {
             for (std::size_t i = 0; i < inline_capacity && i < other.size_; ++i) {
                 ::new (static_cast<void*>(buffer() + i)) T(std::move(other.buffer()[i]));
                 other.buffer()[i].~T();
             }
-            size_ = std::exchange(other.size_, 0);
         }
+        size_ = other.size_;
+        other.size_ = 0;
     }
 
     [[gnu::noinline]] void reallocate(std::size_t capacity) {
-        COTERIE_ASSERT(capacity < std::size_t{1} << 31);
+        COTERIE_ASSERT(capacity < std::size_t{1} << 31 && capacity <= PTRDIFF_MAX / sizeof(T));
         small_vector other;
         if (capacity > inline_capacity) {
-            other.data_ = allocator().allocate(capacity);
+            other.data_ = static_cast<T*>(allocate_bytes(capacity * sizeof(T), alignof(T)));
             other.capacity_ = static_cast<std::uint32_t>(capacity);
         }
         other.construct_all<decltype(std::move_if_noexcept(*data_))>(*this);
