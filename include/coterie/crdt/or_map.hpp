@@ -226,12 +226,7 @@ private:
         decltype(std::declval<const rows_type&>().entries().begin()) at;
 
         [[nodiscard]] std::pair<const Key&, Value> get() const {
-            const auto& entry = **at;
-            if constexpr (detail::causal<Value>) {
-                return {rows_type::key_in(entry), *map->causal_value_of(entry, false)};
-            } else {
-                return {rows_type::key_in(entry), map->value_of(rows_type::read(entry))};
-            }
+            return {rows_type::key_in(**at), *map->value_of(**at, false)};
         }
         void next() { ++at; }
         bool operator==(const cursor&) const = default;
@@ -241,19 +236,26 @@ private:
     [[nodiscard]] Optional find_as(const Key& key) const {
         const auto* const entry = this->state_.store().find_entry(key);
         if (entry == nullptr) return std::nullopt;
-        if constexpr (detail::causal<Value>) {
-            // During an update, the context of the map is with the lent value.
-            return causal_value_of<Optional>(*entry, !this->is_away());
-        } else {
-            return value_of(rows_type::read(*entry));
-        }
+        // During an update, the context of the map is with the lent value.
+        return value_of<Optional>(*entry, !this->is_away());
     }
 
+    /// Builds the value inside the optional, because the move of a counter copies its inline arrays.
     template <class Optional = std::optional<Value>>
-    [[nodiscard]] Optional causal_value_of(const rows_type::entry& entry,
-                                           bool with_whole_context) const {
+    [[nodiscard]] Optional value_of(const rows_type::entry& entry,
+                                    [[maybe_unused]] bool with_whole_context) const {
         Optional found(std::in_place);
-        auto& state = detail::causal_access::state(*found);
+        if constexpr (detail::causal<Value>) {
+            read_causal(entry, with_whole_context, *found);
+        } else {
+            read_value(rows_type::read(entry), *found);
+        }
+        return found;
+    }
+
+    /// These make an empty value the value of a key.
+    void read_causal(const rows_type::entry& entry, bool with_whole_context, Value& value) const {
+        auto& state = detail::causal_access::state(value);
         const value_store& store = rows_type::read(entry);
         if constexpr (detail::shared_by_maps<value_store>) {
             state.share(entry.second);
@@ -265,20 +267,18 @@ private:
         } else {
             state.context = this->dots_of(store);
         }
-        return found;
     }
-
-    [[nodiscard]] Value value_of(const value_store& store) const {
+    static void read_value(const value_store& store, Value& value) {
         if constexpr (detail::shareable<Value>) {
-            return detail::counter_of_shares<Value, Replica>(store);
+            detail::read_shares<Value, Replica>(store, value);
         } else {
             if constexpr (detail::has_journal<Value>) {
-                if (store.entries().size() == 1)
-                    return detail::container_access::share(store.entries().back().value());
+                if (store.entries().size() == 1) {
+                    value = detail::container_access::share(store.entries().back().value());
+                    return;
+                }
             }
-            Value value;
             for (const auto& e : store.entries()) value.merge(e.value());
-            return value;
         }
     }
 
@@ -433,7 +433,8 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     }
     const value_store none;
     const value_store& rows = found == nullptr ? none : rows_type::read(*found);
-    Value value = value_of(rows);
+    Value value;
+    read_value(rows, value);
     if (const auto error = call(f, value)) return error;
     if constexpr (detail::shareable<Value>) {
         const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
@@ -463,12 +464,13 @@ void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found
                                           const or_map& delta) {
     // Copies come first: after them nothing is but moved.
     const auto& events = delta.state_.context;
-    typename rows_type::taken_type taken;
-    if (this->log() != nullptr && !old.is_empty()) taken.add(key, old);
+    if (auto* const log = this->log(); log != nullptr && !old.is_empty()) {
+        typename rows_type::taken_type taken;
+        taken.add(key, old);
+        log->keep(std::move(taken));
+    }
     typename rows_type::new_place own(this->state_.store(), key, found);
     own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
-
-    if (auto* const log = this->log()) log->keep(std::move(taken));
     own.store().replace(old, event, std::forward<V>(value));
     this->know(event);
 }

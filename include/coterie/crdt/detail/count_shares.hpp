@@ -83,20 +83,18 @@ struct count_share {
 template <shareable Value, replica_name Replica>
 using count_shares = dot_values<count_share<Value>, Replica>;
 
-/// The join of the counters that some shares carry.
+/// Merges into a counter those that some shares carry.
 template <shareable Value, replica_name Replica>
-[[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
-    Value all;
+void merge_carried(const count_shares<Value, Replica>& shares, Value& counter) {
     for (const auto& e : shares.entries()) {
-        if (e.value().carried.has_value()) all.merge(e.value().carried.read());
+        if (e.value().carried.has_value()) counter.merge(e.value().carried.read());
     }
-    return all;
 }
 
-/// The counter of some shares.
+/// Makes an empty counter the counter of some shares.
 template <shareable Value, replica_name Replica>
-[[nodiscard, gnu::flatten]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
-    Value counter = carried_by<Value, Replica>(shares);
+[[gnu::flatten]] void read_shares(const count_shares<Value, Replica>& shares, Value& counter) {
+    merge_carried<Value, Replica>(shares, counter);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
     for (auto e = entries.begin(); e != entries.end(); ++e) {
@@ -116,7 +114,6 @@ template <shareable Value, replica_name Replica>
             }
         }
     }
-    return counter;
 }
 
 /// The shares that an update by `r` replaces: its own. One that carries counts of others stays, so that a remove that
@@ -138,9 +135,10 @@ template <shareable Value, replica_name Replica>
                                              const count_shares<Value, Replica>& replaced,
                                              const Replica& r, const Value& after,
                                              count_share<Value>& share) {
-    const Value carried = carried_by<Value, Replica>(shares);
+    Value carried;
+    merge_carried<Value, Replica>(shares, carried);
     const auto tables = counter_access::tables(after);
-    const auto old_tables = counter_access::tables(carried);
+    const auto old_tables = counter_access::tables(std::as_const(carried));
     for (std::size_t i = 0; i < tables.size(); ++i) {
         const bool carries = !old_tables[i]->empty();
         exact_sum own;
