@@ -377,8 +377,8 @@ public:
     }
 
     /// Tells the map what was done to the value.
-    void prepare(const or_map& delta, const value_store& changed) {
-        map_->state_.store().prepare(at_, delta.state_.context, changed);
+    [[nodiscard]] rows_type::index_change prepare(const or_map& delta, const value_store& changed) {
+        return map_->state_.store().prepare(at_, delta.state_.context, changed);
     }
 
     Value value;
@@ -405,7 +405,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
         auto& changed = detail::causal_access::state(*change);
         rows_type::edit(*told) = std::move(changed.store());
         delta.state_.context = std::move(changed.context);
-        lent.prepare(delta, rows_type::read(*told));
+        auto indexed = lent.prepare(delta, rows_type::read(*told));
         delta.state_.store().settle(told);
         if (auto* const log = this->log()) {
             const auto out = taken.place_for(key);
@@ -415,6 +415,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
             log->keep(std::move(taken));
         }
         work.keep();
+        indexed.is_complete = true;
     }
     return std::nullopt;
 }
@@ -470,9 +471,10 @@ void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found
         log->keep(std::move(taken));
     }
     typename rows_type::new_place own(this->state_.store(), key, found);
-    own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
+    auto change = own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
     own.store().replace(old, event, std::forward<V>(value));
     this->know(event);
+    change.is_complete = true;
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt

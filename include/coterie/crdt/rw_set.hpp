@@ -185,10 +185,11 @@ private:
         delta.state_.context.insert_all(std::move(dots));
         auto mark = marked.entries().front()->second;
         typename rows_type::new_place own(this->state_.store(), x);
-        own.prepare(delta.state_.context, mark);
+        auto change = own.prepare(delta.state_.context, mark);
         if (auto* const log = this->log()) log->keep(std::move(taken));
         own.store() = std::move(mark);
         this->know(*event);
+        change.is_complete = true;
         delta.state_.store() = std::move(marked);
         return delta;
     }

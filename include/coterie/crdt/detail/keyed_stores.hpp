@@ -53,6 +53,7 @@ public:
     using row = boxed<entry>;
     /// Stays true while others come and go.
     using place = entry*;
+    using index_change = dot_index<entry, Replica>::change;
 
     [[nodiscard]] static const Key& key_in(const entry& e) noexcept { return value_in(e.first); }
     [[nodiscard]] static const Store& read(const entry& e) noexcept {
@@ -127,13 +128,17 @@ public:
         entries_.erase(key_in(*at));
     }
     /// Tells that the store at a place is about to change: of `events`, just `alive` will be in it. Where this
-    /// throws, nothing is lost.
-    void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
-        if (!index_.is_built()) return;
-        typename index_type::change change(index_);
-        index_.erase(events, at);
-        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *at); });
-        change.is_complete = true;
+    /// throws, nothing is lost. The index is then ahead of the store, so the result drops the index unless the caller
+    /// marks the change as complete.
+    [[nodiscard]] index_change prepare(place at, const causal_context<Replica>& events,
+                                       const Store& alive) {
+        if (index_.is_built()) {
+            index_change change(index_);
+            index_.erase(events, at);
+            alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *at); });
+            change.is_complete = true;
+        }
+        return index_change(index_);
     }
 
     /// The place of a key whose store is about to change. At its end, also by an exception, it is settled.
@@ -147,8 +152,9 @@ public:
         ~new_place() { stores_->settle(at_); }
 
         /// As that of the stores.
-        void prepare(const causal_context<Replica>& events, const Store& alive) {
-            stores_->prepare(at_, events, alive);
+        [[nodiscard]] index_change prepare(const causal_context<Replica>& events,
+                                           const Store& alive) {
+            return stores_->prepare(at_, events, alive);
         }
         [[nodiscard]] Store& store() const { return edit(*at_); }
         [[nodiscard]] place get() const noexcept { return at_; }
@@ -260,7 +266,7 @@ public:
         if (index_.is_built() && events.was_last_known()) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
-        typename index_type::change change(index_);
+        index_change change(index_);
         const bool is_merged = own.store().merge_delta(read(theirs), events);
         if (is_merged && index_.is_built()) {
             events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
@@ -277,7 +283,7 @@ public:
             return;
         }
         more.forget_places();
-        typename index_type::change change(index_);
+        index_change change(index_);
         more.entries_.for_each_mutable([&](row& e) {
             row* const own = entries_.find(key_in(*e));
             if (index_.is_built()) {
