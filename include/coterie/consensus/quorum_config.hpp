@@ -8,7 +8,7 @@
 //   const auto quorums = consensus::quorum_config::of(now, names);
 //   quorums->committed(std::array<std::uint64_t, 3>{12, 5, 9});     // 9
 //
-// The index that a majority has is the median of the voters' indexes. For up to 7 voters it is found without sorting.
+// The index that a majority has is the median of the voters' indexes.
 
 #include <algorithm>
 #include <array>
@@ -85,8 +85,7 @@ public:
     /// Returns the largest index that a commit quorum has. `acknowledged[i]` is the index of node i, and 0 if it has
     /// said nothing.
     ///
-    /// Requires: an index for each name. Complexity: for majorities of up to 7 voters a few dozen instructions without
-    /// a branch on an index. No allocation.
+    /// Requires: an index for each name. Complexity: sorts the indexes of the voters. No allocation.
     [[nodiscard]] std::uint64_t committed(std::span<const std::uint64_t> acknowledged) const;
 
     /// Returns the quorums that elect, as an expression over the names: majority(...), and in a joint state
@@ -100,14 +99,11 @@ public:
 
 private:
     [[nodiscard]] bool is_election_quorum(quorum::node_set nodes) const;
-    [[nodiscard]] std::uint64_t committed_by_any(std::span<const std::uint64_t> acknowledged) const;
     [[nodiscard]] quorum::expression majorities() const;
 
     quorum::node_set incoming_;
     quorum::node_set outgoing_;
     quorum::node_set absent_;  // Their disks are being replaced.
-    // The number of names if all are voters of one majority, whose median needs no copy; or else 0.
-    std::size_t plain_voters_ = 0;
     std::vector<std::string> names_;
     // Behind a pointer, so that with separate compilation no user of Raft compiles quorum expressions.
     coterie::detail::boxed<detail::flexible_quorums> rules_;
@@ -115,38 +111,9 @@ private:
 
 // --- details ---------------------------------------------------------------------------------------
 
-namespace detail {
-
-// Two numbers in order, by value: std::min and std::max give references, of which compilers make branches.
-struct ordered {
-    constexpr ordered(std::uint64_t a, std::uint64_t b) noexcept
-        : less(b < a ? b : a), more(b < a ? a : b) {}
-
-    std::uint64_t less, more;
-};
-
-constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c) noexcept {
-    const ordered ab(a, b);
-    return ordered(ab.less, ordered(ab.more, c).less).more;
-}
-
-/// The least and the largest of four are not the median of five.
-constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c, std::uint64_t d,
-                               std::uint64_t e) noexcept {
-    const ordered ab(a, b), cd(c, d);
-    return median(ordered(ab.less, cd.less).more, ordered(ab.more, cd.more).less, e);
-}
-
-/// The least and the largest of five are not the median of seven.
-constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c, std::uint64_t d,
-                               std::uint64_t e, std::uint64_t f, std::uint64_t g) noexcept {
-    const ordered ab(a, b), cd(c, d);
-    const ordered low(ab.less, cd.less), high(ab.more, cd.more);
-    const std::uint64_t inner = ordered(low.less, ordered(high.more, e).less).more;
-    return median(low.more, high.less, inner, f, g);
-}
-
 #if COTERIE_DETAIL_DEFINITIONS
+
+namespace detail {
 
 /// Whether more than half of the voters are among `nodes`, or there are no voters.
 inline bool has_majority(quorum::node_set nodes, quorum::node_set voters) noexcept {
@@ -184,40 +151,16 @@ inline quorum::node_set places(const name_list& some, std::span<const std::strin
 /// The largest index that more than half of the voters have; the largest there is where nobody votes.
 inline std::uint64_t majority_index(quorum::node_set voters,
                                     std::span<const std::uint64_t> acknowledged) {
-    std::array<std::uint64_t, max_members + 1> x;
+    if (voters.empty()) return std::numeric_limits<std::uint64_t>::max();
+    std::array<std::uint64_t, max_members> indexes;
     std::size_t size = 0;
-    for (const unsigned node : voters) x[size++] = acknowledged[node];
-    // An even number of voters has a majority where these and one that has nothing have one.
-    x[size] = 0;
-    switch (size) {
-        case 0: return std::numeric_limits<std::uint64_t>::max();
-        case 1: return x[0];
-        case 2:
-        case 3: return median(x[0], x[1], x[2]);
-        case 4:
-        case 5: return median(x[0], x[1], x[2], x[3], x[4]);
-        case 6:
-        case 7: return median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
-        default: break;
-    }
-    std::sort(x.data(), x.data() + (size | 1));
-    return x[size / 2];
+    for (const unsigned node : voters) indexes[size++] = acknowledged[node];
+    std::sort(indexes.data(), indexes.data() + size);
+    const std::size_t majority = size / 2 + 1;
+    return indexes[size - majority];
 }
-
-#endif  // COTERIE_DETAIL_DEFINITIONS
 
 }  // namespace detail
-
-inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
-    COTERIE_ASSERT(acknowledged.size() >= names_.size());
-    const std::uint64_t* const x = acknowledged.data();
-    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
-    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
-    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
-    return committed_by_any(acknowledged);
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL quorum_config::quorum_config() noexcept = default;
 COTERIE_DETAIL_DECL quorum_config::quorum_config(const quorum_config&) = default;
@@ -237,11 +180,7 @@ COTERIE_DETAIL_DECL expected<quorum_config, configuration_errc> quorum_config::o
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
     for (const member_disk& disk : c.disks)
         if (disk.number == 0) made.absent_ = made.absent_ | detail::places({disk.node}, names);
-    if (!detail::has_rule(c)) {
-        if ((made.outgoing_ | made.absent_).empty() && made.incoming_.size() == names.size())
-            made.plain_voters_ = names.size();
-        return made;
-    }
+    if (!detail::has_rule(c)) return made;
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return unexpected(rules.error());
     made.rules_ = coterie::detail::boxed<detail::flexible_quorums>(
@@ -269,8 +208,9 @@ COTERIE_DETAIL_DECL vote_result quorum_config::votes(quorum::node_set granted,
     return is_election_quorum(voters() - refused) ? vote_result::pending : vote_result::lost;
 }
 
-COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed_by_any(
+COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed(
     std::span<const std::uint64_t> acknowledged) const {
+    COTERIE_ASSERT(acknowledged.size() >= names_.size());
     std::array<std::uint64_t, max_members> present;
     if (!absent_.empty()) {
         for (const unsigned node : voters())
@@ -278,9 +218,9 @@ COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed_by_any(
         acknowledged = present;
     }
     if (rules_.has_value()) return detail::rule_index(rules_->commits, incoming_, acknowledged);
-    const std::uint64_t index = detail::majority_index(incoming_, acknowledged);
-    if (outgoing_.empty()) return index;
-    return std::min(index, detail::majority_index(outgoing_, acknowledged));
+    // In joint consensus, an entry needs a majority of the old voters and one of the new voters.
+    return std::min(detail::majority_index(incoming_, acknowledged),
+                    detail::majority_index(outgoing_, acknowledged));
 }
 
 COTERIE_DETAIL_DECL quorum::expression quorum_config::majorities() const {
