@@ -40,26 +40,6 @@ struct entry_mark {
     friend bool operator==(const entry_mark&, const entry_mark&) = default;
 };
 
-namespace detail {
-
-// Marks do not depend on the type of the commands, so these are compiled once.
-COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
-COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count);
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark) {
-    marks.push_back(mark);
-}
-
-COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count) {
-    marks.erase(marks.begin(), marks.begin() + static_cast<std::ptrdiff_t>(count));
-}
-
-#endif  // COTERIE_DETAIL_DEFINITIONS
-
-}  // namespace detail
-
 /// Entries of a log with consecutive indexes. A regular type.
 ///
 /// Thread safety: none.
@@ -157,9 +137,7 @@ private:
     friend codec<entry_run>;
 
     void append_marks(const entry_run& from, std::uint64_t begin, std::uint64_t end);
-    void begin_term(std::uint64_t term) {
-        detail::add_mark(marks_, {.index = next(), .term = term});
-    }
+    void begin_term(std::uint64_t term) { marks_.push_back({.index = next(), .term = term}); }
     void add_commands(std::span<const Command> commands) {
         commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
     }
@@ -169,7 +147,7 @@ private:
     }
     void push_mark(const entry_mark& m) {
         if (empty()) term_ = m.term;
-        detail::add_mark(marks_, m);
+        marks_.push_back(m);
         commands_.emplace_back();
     }
 
@@ -202,14 +180,14 @@ void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin
     if (empty()) term_ = from.term_at(begin);
     std::size_t next = from.marks_until(begin - 1);
     if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
-        detail::add_mark(marks_, {.index = begin, .term = from.term_at(begin)});
+        marks_.push_back({.index = begin, .term = from.term_at(begin)});
     // A command that begins a term there may not begin one here.
     const entry_mark& at_begin = from.marks_[next];
     if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
         at_begin.term == last_term())
         ++next;
     for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
-        detail::add_mark(marks_, from.marks_[next]);
+        marks_.push_back(from.marks_[next]);
 }
 
 template <class Command>
@@ -229,7 +207,7 @@ void entry_run<Command>::drop_before(std::uint64_t index) {
     if (gone > 0) term_ = marks_[gone - 1].term;
     if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
         --gone;
-    detail::drop_marks(marks_, gone);
+    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(gone));
     commands_.erase(commands_.begin(),
                     commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
     first_ = index;
@@ -340,8 +318,7 @@ private:
             if (!is_in_order || !is_needed || what > 2 ||
                 terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
                 return void(r.fail(decode_errc::invalid_value));
-            consensus::detail::add_mark(
-                x.marks_, {.index = at += gap, .term = term += terms, .kind = kind(what)});
+            x.marks_.push_back({.index = at += gap, .term = term += terms, .kind = kind(what)});
             if (x.marks_.back().kind == kind::members) {
                 auto members = r.read<coterie::consensus::configuration>();
                 if (!members.has_value()) return;

@@ -23,7 +23,6 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/consensus/raft_options.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/small_vector.hpp>
 #include <coterie/core/expected.hpp>
@@ -175,7 +174,6 @@ struct raft_state {
 
     // Reads.
     void add_read(std::uint64_t number, const std::string& from, steady_time now);
-    void erase_reads(callback<bool(const waiting_read&)> is_over);
     // Such a read only waits for the application, so it cannot fail any more.
     [[nodiscard]] bool is_certain(const waiting_read& r) const noexcept {
         return r.is_confirmed && r.index <= commit_;

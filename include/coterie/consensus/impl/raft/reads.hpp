@@ -23,7 +23,6 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/assert.hpp>
-#include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 
@@ -221,7 +220,7 @@ void basic_raft<C, E, M>::end_read(std::uint64_t number, raft_event::kind how, o
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::release_reads(output& out) {
-    erase_reads([&](const waiting_read& r) {
+    reads_.erase_if([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
             if (r.index > applied_) return false;
@@ -245,7 +244,7 @@ void basic_raft<C, E, M>::fail_reads(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
-    erase_reads([&](const waiting_read& r) {
+    reads_.erase_if([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
         if (r.from.empty()) end_read(r.number, raft_event::kind::read_failed, out);
         return true;
@@ -324,11 +323,6 @@ COTERIE_DETAIL_DECL void detail::raft_state::add_read(std::uint64_t number, cons
     reads_.push_back({.number = number,
                       .from = from,
                       .ends_at = saturating_add(now, options_.election_timeout)});
-}
-
-COTERIE_DETAIL_DECL void detail::raft_state::erase_reads(
-    callback<bool(const waiting_read&)> is_over) {
-    reads_.erase_if([&](const waiting_read& r) { return is_over(r); });
 }
 
 #endif  // COTERIE_DETAIL_DEFINITIONS
