@@ -95,7 +95,7 @@ private:
     };
     struct pieces {
         // There is at least one chunk, and none is empty.
-        coterie::detail::small_vector<chunk, 0> chunks;
+        coterie::detail::heap_vector<chunk> chunks;
         std::size_t size = 0;
 
         explicit operator chunk() const {

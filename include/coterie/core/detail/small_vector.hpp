@@ -129,7 +129,7 @@ public:
     void erase(const T* at) { erase(at, at + 1); }
     /// Removes the elements for which `is_unwanted` holds. It asks once for each element, in order.
     template <class Predicate>
-    void erase_if(Predicate is_unwanted) {
+    void erase_if(Predicate&& is_unwanted) {
         std::uint32_t kept = 0;
         for (std::uint32_t i = 0; i < size_; ++i) {
             if (is_unwanted(data_[i])) continue;

@@ -83,11 +83,6 @@ public:
     }
     void append(Row&& x) { this->push_back(std::move(x)); }
 
-    template <class Predicate>
-    void erase_if(Predicate&& is_out) {
-        erase_rows(static_cast<array&>(*this), is_out);
-    }
-
     /// Adds the rows of which the key is not there, by moving.
     void join(few_rows&& more) {
         if (this->empty()) {

@@ -202,7 +202,7 @@ public:
             dot<Replica> at;
             held<T> value;
         };
-        coterie::detail::small_vector<taken_row, 0> rows_;
+        coterie::detail::heap_vector<taken_row> rows_;
     };
     using taken_type = taken_rows;
     /// Takes a row out, if it is there.

@@ -92,7 +92,7 @@ private:
         }
     }
 
-    coterie::detail::small_vector<Entry*, 0> slots_;
+    coterie::detail::heap_vector<Entry*> slots_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail

@@ -31,18 +31,6 @@ inline constexpr bool is_boxed = false;
 template <class T>
 inline constexpr bool is_boxed<boxed<T>> = true;
 
-/// std::erase_if of a vector, as one function and not as ten: the stores are compiled for many types.
-template <class Rows, class Predicate>
-void erase_rows(Rows& rows, Predicate&& is_out) {
-    auto* kept = rows.data();
-    for (auto& x : rows) {
-        if (is_out(x)) continue;
-        if (kept != &x) *kept = std::move(x);
-        ++kept;
-    }
-    rows.erase(rows.begin() + (kept - rows.data()), rows.end());
-}
-
 /// Of rows that are nothing but a key.
 struct itself {
     template <class Row>
@@ -158,12 +146,12 @@ public:
     void erase_if(Predicate&& is_out) {
         std::size_t left = 0;
         for (std::size_t i = 0; i < chunks(); ++i) {
-            erase_rows(chunk_at(i), is_out);
+            chunk_at(i).erase_if(is_out);
             left += chunk_at(i).size();
         }
         if (more_.has_value()) {
             more_.edit().size = left;
-            erase_rows(more_.edit().chunks, [](const chunk& c) { return c.empty(); });
+            more_.edit().chunks.erase_if([](const chunk& c) { return c.empty(); });
         }
         if (first_.empty()) release(0);
     }
@@ -247,7 +235,7 @@ public:
 private:
     /// A boxed row does not move with its chunk, so the one row of a delta can be inline.
     using chunk = coterie::detail::small_vector<Row, is_boxed<Row> ? 1 : 0>;
-    using chunk_list = coterie::detail::small_vector<chunk, 0>;
+    using chunk_list = coterie::detail::heap_vector<chunk>;
     static constexpr std::size_t most_in_chunk = 128;
     /// Appending leaves room in each chunk for later insertions.
     static constexpr std::size_t most_appended = most_in_chunk / 4 * 3;
