@@ -2070,13 +2070,28 @@ template <class Array, class Property>
 // <coterie/core/detail/small_vector.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 
+[[nodiscard]] inline void* allocate_bytes(std::size_t size, std::size_t alignment) {
+    if (alignment <= __STDCPP_DEFAULT_NEW_ALIGNMENT__) return ::operator new(size);
+    return ::operator new(size, std::align_val_t{alignment});
+}
+inline void free_bytes(void* memory, std::size_t alignment) noexcept {
+    if (alignment <= __STDCPP_DEFAULT_NEW_ALIGNMENT__) return ::operator delete(memory);
+    ::operator delete(memory, std::align_val_t{alignment});
+}
+
+template <class T, std::size_t Inline>
+inline constexpr std::uint32_t inline_capacity_for =
+    std::is_nothrow_move_constructible_v<T> && sizeof(T) <= 256 ? Inline : 0;
+
+template <class T>
+inline constexpr std::uint32_t inline_capacity_for<T, 0> = 0;
+
 template <class T, std::size_t Inline>
 class small_vector {
 public:
     using value_type = T;
 
-    static constexpr std::uint32_t inline_capacity =
-        std::is_nothrow_move_constructible_v<T> && sizeof(T) <= 256 ? Inline : 0;
+    static constexpr std::uint32_t inline_capacity = inline_capacity_for<T, Inline>;
 
     constexpr small_vector() noexcept {}
     small_vector(const small_vector& other) : small_vector() {
@@ -2112,6 +2127,7 @@ public:
     [[nodiscard]] const T* end() const noexcept { return data_ + size_; }
     [[nodiscard]] T& operator[](std::size_t i) noexcept { return data_[i]; }
     [[nodiscard]] const T& operator[](std::size_t i) const noexcept { return data_[i]; }
+    [[nodiscard]] T& front() noexcept { return data_[0]; }
     [[nodiscard]] const T& front() const noexcept { return data_[0]; }
     [[nodiscard]] T& back() noexcept { return data_[size_ - 1]; }
     [[nodiscard]] const T& back() const noexcept { return data_[size_ - 1]; }
@@ -2158,6 +2174,21 @@ public:
         truncate(static_cast<std::uint32_t>(to - data_));
     }
     void erase(const T* at) { erase(at, at + 1); }
+
+    template <class Predicate>
+    void erase_if(Predicate&& is_unwanted) {
+        std::uint32_t kept = 0;
+        for (std::uint32_t i = 0; i < size_; ++i) {
+            if (is_unwanted(data_[i])) continue;
+            if (kept != i) data_[kept] = std::move(data_[i]);
+            ++kept;
+        }
+        truncate(kept);
+    }
+    void pop_back() noexcept {
+        COTERIE_ASSERT(!empty());
+        truncate(size_ - 1);
+    }
     void clear() noexcept { truncate(0); }
 
     friend bool operator==(const small_vector& a, const small_vector& b) {
@@ -2165,9 +2196,6 @@ public:
     }
 
 private:
-
-    using allocator = std::allocator<T>;
-
     [[nodiscard]] constexpr T* buffer() noexcept {
         if constexpr (inline_capacity == 0) {
             return nullptr;
@@ -2194,7 +2222,7 @@ private:
     }
     [[COTERIE_DETAIL_ALWAYS_INLINE]] void release() noexcept {
         clear();
-        if (data_ != buffer()) allocator().deallocate(data_, capacity_);
+        if (data_ != buffer()) free_bytes(data_, alignof(T));
     }
 
     template <class Reference, class Other>
@@ -2215,23 +2243,25 @@ private:
 
     void take(small_vector& other) noexcept {
         if (inline_capacity == 0 || other.data_ != other.buffer()) {
-            data_ = std::exchange(other.data_, other.buffer());
-            capacity_ = std::exchange(other.capacity_, inline_capacity);
-            size_ = std::exchange(other.size_, 0);
+            data_ = other.data_;
+            capacity_ = other.capacity_;
+            other.data_ = other.buffer();
+            other.capacity_ = inline_capacity;
         } else if constexpr (inline_capacity != 0) {
             for (std::size_t i = 0; i < inline_capacity && i < other.size_; ++i) {
                 ::new (static_cast<void*>(buffer() + i)) T(std::move(other.buffer()[i]));
                 other.buffer()[i].~T();
             }
-            size_ = std::exchange(other.size_, 0);
         }
+        size_ = other.size_;
+        other.size_ = 0;
     }
 
     [[gnu::noinline]] void reallocate(std::size_t capacity) {
-        COTERIE_ASSERT(capacity < std::size_t{1} << 31);
+        COTERIE_ASSERT(capacity < std::size_t{1} << 31 && capacity <= PTRDIFF_MAX / sizeof(T));
         small_vector other;
         if (capacity > inline_capacity) {
-            other.data_ = allocator().allocate(capacity);
+            other.data_ = static_cast<T*>(allocate_bytes(capacity * sizeof(T), alignof(T)));
             other.capacity_ = static_cast<std::uint32_t>(capacity);
         }
         other.construct_all<decltype(std::move_if_noexcept(*data_))>(*this);
@@ -2247,6 +2277,9 @@ private:
     std::uint32_t size_ = 0;
     std::uint32_t capacity_ = inline_capacity;
 };
+
+template <class T>
+using heap_vector = small_vector<T, 0>;
 
 }
 
@@ -2294,7 +2327,7 @@ public:
     [[nodiscard]] std::uint64_t last_of(const replica& r) const {
         const auto [c, i] = place_of(r, ~std::uint64_t{0});
         if (c == 0 && i == 0) return 0;
-        const Range& before = i == 0 ? chunks()[c - 1].back() : chunks()[c][i - 1];
+        const Range& before = i == 0 ? chunk_at(c - 1).back() : chunk_at(c)[i - 1];
         return before.replica == r ? before.last : 0;
     }
 
@@ -2329,7 +2362,7 @@ private:
     };
     struct pieces {
 
-        coterie::detail::small_vector<chunk, 0> chunks;
+        coterie::detail::heap_vector<chunk> chunks;
         std::size_t size = 0;
 
         explicit operator chunk() const {
@@ -2342,29 +2375,34 @@ private:
     };
 
     [[nodiscard]] bool is_split() const { return ranges_.heap.has_value(); }
-    [[nodiscard]] std::span<const chunk> chunks() const {
-        if (is_split()) return ranges_.heap.read().chunks;
-        return {&ranges_.own, 1};
+    [[nodiscard]] std::size_t chunks() const {
+        return is_split() ? ranges_.heap.read().chunks.size() : 1;
+    }
+    [[nodiscard]] const chunk& chunk_at(std::size_t c) const {
+        return is_split() ? ranges_.heap.read().chunks[c] : ranges_.own;
     }
     [[nodiscard]] chunk& chunk_at(std::size_t c) {
         return is_split() ? ranges_.heap.edit().chunks[c] : ranges_.own;
     }
     [[nodiscard]] cursor cursor_at(place p) const {
-        const chunk& ranges = chunks()[p.chunk_index];
-        return {ranges.data() + p.index, &ranges, &chunks().back()};
+        const chunk& ranges = chunk_at(p.chunk_index);
+        return {ranges.data() + p.index, &ranges, &chunk_at(chunks() - 1)};
     }
 
     [[nodiscard, gnu::noinline, gnu::flatten]] place place_of(const replica& r,
                                                               std::uint64_t counter) const {
         const auto is_earlier = [&](const Range& x) { return is_before(x, r, counter); };
         const auto ends_before = [&](const chunk& ranges) { return is_earlier(ranges.back()); };
-        const auto all = chunks();
-        const auto c =
-            coterie::detail::count_leading_branchless(all.first(all.size() - 1), ends_before);
+        std::size_t c = 0;
+        if (is_split()) {
+            const auto& all = ranges_.heap.read().chunks;
+            c = std::min(coterie::detail::count_leading_branchless(all, ends_before),
+                         all.size() - 1);
 
-        for (std::size_t i = 0; is_split() && i < all[c].size(); i += 2)
-            coterie::detail::prefetch(&all[c][i]);
-        return {c, coterie::detail::count_leading_branchless(all[c], is_earlier)};
+            for (std::size_t i = 0; i < all[c].size(); i += 2)
+                coterie::detail::prefetch(&all[c][i]);
+        }
+        return {c, coterie::detail::count_leading_branchless(chunk_at(c), is_earlier)};
     }
 
     static auto nth(auto& all, std::size_t i) { return all.begin() + std::ptrdiff_t(i); }
@@ -2398,7 +2436,7 @@ private:
 
     std::uint64_t absorb(place start, const replica& r, std::uint64_t last) {
         auto [c, i] = start;
-        for (; c < chunks().size(); ++c, i = 0) {
+        for (; c < chunks(); ++c, i = 0) {
             chunk& ranges = chunk_at(c);
             const auto first = nth(ranges, i);
             auto end = first;
@@ -3770,8 +3808,7 @@ private:
     static constexpr std::size_t least_for_vector_code = 5;
 
     [[nodiscard]] std::size_t place_of(const Replica& r) const {
-        return static_cast<std::size_t>(std::lower_bound(replicas_.begin(), replicas_.end(), r) -
-                                        replicas_.begin());
+        return coterie::detail::count_leading(replicas_, [&r](const Replica& x) { return x < r; });
     }
 
     [[nodiscard, COTERIE_DETAIL_ALWAYS_INLINE]] std::size_t find(const Replica& r) const {
@@ -11979,17 +12016,6 @@ inline constexpr bool is_boxed = false;
 template <class T>
 inline constexpr bool is_boxed<boxed<T>> = true;
 
-template <class Rows, class Predicate>
-void erase_rows(Rows& rows, Predicate&& is_out) {
-    auto* kept = rows.data();
-    for (auto& x : rows) {
-        if (is_out(x)) continue;
-        if (kept != &x) *kept = std::move(x);
-        ++kept;
-    }
-    rows.erase(rows.begin() + (kept - rows.data()), rows.end());
-}
-
 struct itself {
     template <class Row>
     const auto& operator()(const Row& x) const noexcept {
@@ -12094,12 +12120,12 @@ public:
     void erase_if(Predicate&& is_out) {
         std::size_t left = 0;
         for (std::size_t i = 0; i < chunks(); ++i) {
-            erase_rows(chunk_at(i), is_out);
+            chunk_at(i).erase_if(is_out);
             left += chunk_at(i).size();
         }
         if (more_.has_value()) {
             more_.edit().size = left;
-            erase_rows(more_.edit().chunks, [](const chunk& c) { return c.empty(); });
+            more_.edit().chunks.erase_if([](const chunk& c) { return c.empty(); });
         }
         if (first_.empty()) release(0);
     }
@@ -12176,7 +12202,7 @@ public:
 private:
 
     using chunk = coterie::detail::small_vector<Row, is_boxed<Row> ? 1 : 0>;
-    using chunk_list = coterie::detail::small_vector<chunk, 0>;
+    using chunk_list = coterie::detail::heap_vector<chunk>;
     static constexpr std::size_t most_in_chunk = 128;
 
     static constexpr std::size_t most_appended = most_in_chunk / 4 * 3;
@@ -12383,11 +12409,6 @@ public:
         return at != nullptr;
     }
     void append(Row&& x) { this->push_back(std::move(x)); }
-
-    template <class Predicate>
-    void erase_if(Predicate&& is_out) {
-        erase_rows(static_cast<array&>(*this), is_out);
-    }
 
     void join(few_rows&& more) {
         if (this->empty()) {
@@ -14560,17 +14581,15 @@ template <shareable Value, replica_name Replica>
 using count_shares = dot_values<count_share<Value>, Replica>;
 
 template <shareable Value, replica_name Replica>
-[[nodiscard]] Value carried_by(const count_shares<Value, Replica>& shares) {
-    Value all;
+void merge_carried(const count_shares<Value, Replica>& shares, Value& counter) {
     for (const auto& e : shares.entries()) {
-        if (e.value().carried.has_value()) all.merge(e.value().carried.read());
+        if (e.value().carried.has_value()) counter.merge(e.value().carried.read());
     }
-    return all;
 }
 
 template <shareable Value, replica_name Replica>
-[[nodiscard, gnu::flatten]] Value counter_of_shares(const count_shares<Value, Replica>& shares) {
-    Value counter = carried_by<Value, Replica>(shares);
+[[gnu::flatten]] void read_shares(const count_shares<Value, Replica>& shares, Value& counter) {
+    merge_carried<Value, Replica>(shares, counter);
     const auto tables = counter_access::tables(counter);
     const auto& entries = shares.entries();
     for (auto e = entries.begin(); e != entries.end(); ++e) {
@@ -14590,7 +14609,6 @@ template <shareable Value, replica_name Replica>
             }
         }
     }
-    return counter;
 }
 
 template <shareable Value, replica_name Replica>
@@ -14608,9 +14626,10 @@ template <shareable Value, replica_name Replica>
                                              const count_shares<Value, Replica>& replaced,
                                              const Replica& r, const Value& after,
                                              count_share<Value>& share) {
-    const Value carried = carried_by<Value, Replica>(shares);
+    Value carried;
+    merge_carried<Value, Replica>(shares, carried);
     const auto tables = counter_access::tables(after);
-    const auto old_tables = counter_access::tables(carried);
+    const auto old_tables = counter_access::tables(std::as_const(carried));
     for (std::size_t i = 0; i < tables.size(); ++i) {
         const bool carries = !old_tables[i]->empty();
         exact_sum own;
@@ -15022,10 +15041,15 @@ public:
     [[nodiscard]] const value_array& values() const noexcept { return values_; }
     [[nodiscard]] std::size_t size() const { return has_holes() ? alive_.count() : values_.size(); }
 
-    [[nodiscard]] std::span<const held<T>> run_from(const held<T>* at) const noexcept {
+    struct run {
+        const held<T>* begin = nullptr;
+        const held<T>* end = nullptr;
+    };
+
+    [[nodiscard]] run run_from(const held<T>* at) const noexcept {
         if (!has_holes()) return {at, values_.end()};
         for (auto slot = static_cast<std::size_t>(at - values_.begin()); slot < block_dots; ++slot)
-            if (alive_.test(slot)) return {values_.begin() + slot, 1};
+            if (alive_.test(slot)) return {&values_[slot], &values_[slot] + 1};
         return {};
     }
 
@@ -15289,7 +15313,11 @@ public:
 
     using column = std::span<const std::uint32_t>;
 
-    using selection = coterie::detail::small_vector<std::pair<std::uint32_t, block_mask>, 2>;
+    struct block_rows {
+        std::uint32_t ordinal;
+        block_mask chosen;
+    };
+    using selection = coterie::detail::small_vector<block_rows, 2>;
 
     [[nodiscard]] std::size_t rows() const noexcept { return rows_; }
 
@@ -15431,8 +15459,8 @@ public:
                 dot_block<T>& dots = blocks_[*own].dots;
                 rows_ -= dots.size();
                 const coterie::detail::scope_exit count([&] { rows_ += dots.size(); });
-                added.emplace_back(*own, unseen & ~dots.alive());
-                dots.add(added.back().second, from.dots);
+                added.push_back({*own, unseen & ~dots.alive()});
+                dots.add(added.back().chosen, from.dots);
             } else {
                 fresh.emplace_back(from.replica, from.number).dots.add(unseen, from.dots);
             }
@@ -15463,7 +15491,7 @@ public:
         }
     }
 
-    [[nodiscard]] std::span<const std::uint32_t> order() const { return order_; }
+    [[nodiscard]] const auto& order() const { return order_; }
     [[nodiscard]] const block& block_at(std::uint32_t ordinal) const { return blocks_[ordinal]; }
 
     template <class F>
@@ -15673,7 +15701,7 @@ private:
 
     void link_all(block_array&& fresh, selection& added) {
         added.reserve(added.size() + fresh.size());
-        const auto note = [&](std::uint32_t o) { added.emplace_back(o, blocks_[o].dots.alive()); };
+        const auto note = [&](std::uint32_t o) { added.push_back({o, blocks_[o].dots.alive()}); };
         if (fresh.size() <= 4) {
             for (block& b : fresh) note(link(std::move(b)));
             return;
@@ -15858,7 +15886,7 @@ private:
         }
     }
 
-    coterie::detail::small_vector<Entry*, 0> slots_;
+    coterie::detail::heap_vector<Entry*> slots_;
 };
 
 }
@@ -15891,6 +15919,7 @@ public:
     using row = boxed<entry>;
 
     using place = entry*;
+    using index_change = dot_index<entry, Replica>::change;
 
     [[nodiscard]] static const Key& key_in(const entry& e) noexcept { return value_in(e.first); }
     [[nodiscard]] static const Store& read(const entry& e) noexcept {
@@ -15963,12 +15992,15 @@ public:
         entries_.erase(key_in(*at));
     }
 
-    void prepare(place at, const causal_context<Replica>& events, const Store& alive) {
-        if (!index_.is_built()) return;
-        typename index_type::change change(index_);
-        index_.erase(events, at);
-        alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *at); });
-        change.is_complete = true;
+    [[nodiscard]] index_change prepare(place at, const causal_context<Replica>& events,
+                                       const Store& alive) {
+        if (index_.is_built()) {
+            index_change change(index_);
+            index_.erase(events, at);
+            alive.for_each_dot([&](const dot<Replica>& d) { index_.insert(d, *at); });
+            change.is_complete = true;
+        }
+        return index_change(index_);
     }
 
     class new_place {
@@ -15980,8 +16012,9 @@ public:
         new_place& operator=(const new_place&) = delete;
         ~new_place() { stores_->settle(at_); }
 
-        void prepare(const causal_context<Replica>& events, const Store& alive) {
-            stores_->prepare(at_, events, alive);
+        [[nodiscard]] index_change prepare(const causal_context<Replica>& events,
+                                           const Store& alive) {
+            return stores_->prepare(at_, events, alive);
         }
         [[nodiscard]] Store& store() const { return edit(*at_); }
         [[nodiscard]] place get() const noexcept { return at_; }
@@ -16087,7 +16120,7 @@ public:
         if (index_.is_built() && events.was_last_known()) return false;
         const entry& theirs = *other.entries_.front();
         const new_place own(*this, key_in(theirs));
-        typename index_type::change change(index_);
+        index_change change(index_);
         const bool is_merged = own.store().merge_delta(read(theirs), events);
         if (is_merged && index_.is_built()) {
             events.for_each_known([this](const dot<Replica>& d) { index_.erase(d); });
@@ -16103,7 +16136,7 @@ public:
             return;
         }
         more.forget_places();
-        typename index_type::change change(index_);
+        index_change change(index_);
         more.entries_.for_each_mutable([&](row& e) {
             row* const own = entries_.find(key_in(*e));
             if (index_.is_built()) {
@@ -16530,12 +16563,7 @@ private:
         decltype(std::declval<const rows_type&>().entries().begin()) at;
 
         [[nodiscard]] std::pair<const Key&, Value> get() const {
-            const auto& entry = **at;
-            if constexpr (detail::causal<Value>) {
-                return {rows_type::key_in(entry), *map->causal_value_of(entry, false)};
-            } else {
-                return {rows_type::key_in(entry), map->value_of(rows_type::read(entry))};
-            }
+            return {rows_type::key_in(**at), *map->value_of(**at, false)};
         }
         void next() { ++at; }
         bool operator==(const cursor&) const = default;
@@ -16545,19 +16573,24 @@ private:
     [[nodiscard]] Optional find_as(const Key& key) const {
         const auto* const entry = this->state_.store().find_entry(key);
         if (entry == nullptr) return std::nullopt;
-        if constexpr (detail::causal<Value>) {
 
-            return causal_value_of<Optional>(*entry, !this->is_away());
-        } else {
-            return value_of(rows_type::read(*entry));
-        }
+        return value_of<Optional>(*entry, !this->is_away());
     }
 
     template <class Optional = std::optional<Value>>
-    [[nodiscard]] Optional causal_value_of(const rows_type::entry& entry,
-                                           bool with_whole_context) const {
+    [[nodiscard]] Optional value_of(const rows_type::entry& entry,
+                                    [[maybe_unused]] bool with_whole_context) const {
         Optional found(std::in_place);
-        auto& state = detail::causal_access::state(*found);
+        if constexpr (detail::causal<Value>) {
+            read_causal(entry, with_whole_context, *found);
+        } else {
+            read_value(rows_type::read(entry), *found);
+        }
+        return found;
+    }
+
+    void read_causal(const rows_type::entry& entry, bool with_whole_context, Value& value) const {
+        auto& state = detail::causal_access::state(value);
         const value_store& store = rows_type::read(entry);
         if constexpr (detail::shared_by_maps<value_store>) {
             state.share(entry.second);
@@ -16569,20 +16602,18 @@ private:
         } else {
             state.context = this->dots_of(store);
         }
-        return found;
     }
-
-    [[nodiscard]] Value value_of(const value_store& store) const {
+    static void read_value(const value_store& store, Value& value) {
         if constexpr (detail::shareable<Value>) {
-            return detail::counter_of_shares<Value, Replica>(store);
+            detail::read_shares<Value, Replica>(store, value);
         } else {
             if constexpr (detail::has_journal<Value>) {
-                if (store.entries().size() == 1)
-                    return detail::container_access::share(store.entries().back().value());
+                if (store.entries().size() == 1) {
+                    value = detail::container_access::share(store.entries().back().value());
+                    return;
+                }
             }
-            Value value;
             for (const auto& e : store.entries()) value.merge(e.value());
-            return value;
         }
     }
 
@@ -16669,8 +16700,8 @@ public:
         map_->state_.prepare_to_share_context();
     }
 
-    void prepare(const or_map& delta, const value_store& changed) {
-        map_->state_.store().prepare(at_, delta.state_.context, changed);
+    [[nodiscard]] rows_type::index_change prepare(const or_map& delta, const value_store& changed) {
+        return map_->state_.store().prepare(at_, delta.state_.context, changed);
     }
 
     Value value;
@@ -16697,7 +16728,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
         auto& changed = detail::causal_access::state(*change);
         rows_type::edit(*told) = std::move(changed.store());
         delta.state_.context = std::move(changed.context);
-        lent.prepare(delta, rows_type::read(*told));
+        auto indexed = lent.prepare(delta, rows_type::read(*told));
         delta.state_.store().settle(told);
         if (auto* const log = this->log()) {
             const auto out = taken.place_for(key);
@@ -16707,6 +16738,7 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_lent(const Replica&
             log->keep(std::move(taken));
         }
         work.keep();
+        indexed.is_complete = true;
     }
     return std::nullopt;
 }
@@ -16724,7 +16756,8 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
     }
     const value_store none;
     const value_store& rows = found == nullptr ? none : rows_type::read(*found);
-    Value value = value_of(rows);
+    Value value;
+    read_value(rows, value);
     if (const auto error = call(f, value)) return error;
     if constexpr (detail::shareable<Value>) {
         const value_store own = detail::shares_replaced_by<Value, Replica>(rows, r);
@@ -16754,14 +16787,16 @@ void or_map<Key, Value, Replica>::replace(const Key& key, rows_type::place found
                                           const or_map& delta) {
 
     const auto& events = delta.state_.context;
-    typename rows_type::taken_type taken;
-    if (this->log() != nullptr && !old.is_empty()) taken.add(key, old);
+    if (auto* const log = this->log(); log != nullptr && !old.is_empty()) {
+        typename rows_type::taken_type taken;
+        taken.add(key, old);
+        log->keep(std::move(taken));
+    }
     typename rows_type::new_place own(this->state_.store(), key, found);
-    own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
-
-    if (auto* const log = this->log()) log->keep(std::move(taken));
+    auto change = own.prepare(events, rows_type::read(*delta.state_.store().entries().front()));
     own.store().replace(old, event, std::forward<V>(value));
     this->know(event);
+    change.is_complete = true;
 }
 
 }
@@ -16879,11 +16914,11 @@ struct counter_run {
 
 using counter_runs = coterie::detail::small_vector<counter_run, 2>;
 
-void encode_runs(writer& w, std::span<const counter_run> runs);
+void encode_runs(writer& w, const counter_runs& runs);
 
 counter_runs decode_runs(reader& r);
 
-inline bool is_shorter_as_bitmap(std::span<const counter_run> runs) {
+inline bool is_shorter_as_bitmap(const counter_runs& runs) {
     const auto bytes_of = [](std::uint64_t number) {
         std::uint64_t bytes = 1;
         for (; number >= 0x80; number >>= 7) ++bytes;
@@ -16900,7 +16935,7 @@ inline bool is_shorter_as_bitmap(std::span<const counter_run> runs) {
     return as_bitmap < as_list;
 }
 
-inline void encode_runs(writer& w, std::span<const counter_run> runs) {
+inline void encode_runs(writer& w, const counter_runs& runs) {
     const bool is_bitmap = is_shorter_as_bitmap(runs);
     w.boolean(is_bitmap);
     if (!is_bitmap) {
@@ -17194,15 +17229,6 @@ public:
         return true;
     }
 
-    std::optional<held<T>> take(const dot<Replica>& d) {
-        const std::optional<row> r = columns_.find(d);
-        if (!r.has_value()) return std::nullopt;
-        remove_from_index(*r);
-        std::optional<held<T>> x(columns_.take(*r));
-        trim();
-        return x;
-    }
-
     void absorb(dot_table&& more) {
         more.columns_.drain([this](const dot<Replica>& d, held<T>&& x) {
             if (!is_alive(d)) insert(d, std::move(x));
@@ -17245,7 +17271,7 @@ public:
         void for_each_dot(F&& f) const {
             for (const auto& [d, x] : rows_) f(d);
         }
-        void add(const dot<Replica>& d, held<T>&& x) { rows_.emplace_back(d, std::move(x)); }
+        void add(const dot<Replica>& d, held<T>&& x) { rows_.push_back({d, std::move(x)}); }
         void absorb(taken_rows&& more) {
             if (rows_.empty()) {
                 rows_ = std::move(more.rows_);
@@ -17256,9 +17282,24 @@ public:
 
     private:
         friend class dot_table;
-        coterie::detail::small_vector<std::pair<dot<Replica>, held<T>>, 0> rows_;
+
+        struct taken_row {
+            dot<Replica> at;
+            held<T> value;
+        };
+        coterie::detail::heap_vector<taken_row> rows_;
     };
     using taken_type = taken_rows;
+
+    [[nodiscard]] taken_type take(const dot<Replica>& d) {
+        taken_type taken;
+        if (const std::optional<row> r = columns_.find(d)) {
+            remove_from_index(*r);
+            taken.add(d, columns_.take(*r));
+            trim();
+        }
+        return taken;
+    }
 
     static taken_type all_of(dot_table&& table) {
         taken_type all;
@@ -17366,8 +17407,15 @@ public:
 private:
     using row = coterie::detail::row_index::row;
 
+    struct double_key {
+        std::uint64_t code;
+        dot<Replica> event;
+
+        friend auto operator<=>(const double_key&, const double_key&) = default;
+    };
+
     struct double_row {
-        std::pair<std::uint64_t, dot<Replica>> key;
+        double_key key;
         row at;
     };
     struct key_of {
@@ -17416,8 +17464,8 @@ private:
     void for_each_double(std::uint64_t code, row first, F&& f) const {
         if (duplicates_ == 0) return;
         const T& x = columns_.value_of(first);
-        for (auto d = doubles_.lower_bound(std::pair(code, columns_.dot_of(first)));
-             d != doubles_.end() && d->key.first == code; ++d) {
+        for (auto d = doubles_.lower_bound(double_key{code, columns_.dot_of(first)});
+             d != doubles_.end() && d->key.code == code; ++d) {
             if (detail::is_same_key(x, columns_.value_of(d->at)) && !f(d->at)) return;
         }
     }
@@ -17438,7 +17486,7 @@ private:
         const std::optional<row> first = index_.find(code, has(x));
         if (!first.has_value()) return;
         if (*first != r) {
-            if (!doubles_.erase(std::pair(code, columns_.dot_of(r)))) return;
+            if (!doubles_.erase(double_key{code, columns_.dot_of(r)})) return;
         } else {
             std::optional<row> next;
             for_each_double(code, r, [&next](row d) {
@@ -17450,7 +17498,7 @@ private:
                 return;
             }
             index_.replace(code, r, *next);
-            doubles_.erase(std::pair(code, columns_.dot_of(*next)));
+            doubles_.erase(double_key{code, columns_.dot_of(*next)});
         }
         duplicates_ -= 1;
     }
@@ -17553,9 +17601,9 @@ private:
         for (; place_ < columns.order().size(); ++place_, at_ = nullptr) {
             const auto& dots = columns.block_at(columns.order()[place_]).dots;
             const auto run = dots.run_from(at_ == nullptr ? dots.values().begin() : at_);
-            at_ = run.data();
-            end_ = at_ + run.size();
-            if (!run.empty()) return;
+            at_ = run.begin;
+            end_ = run.end;
+            if (at_ != end_) return;
         }
     }
 
@@ -17658,10 +17706,8 @@ private:
         auto* const log = this->log();
         if (log == nullptr) {
             this->state_.store().erase(addition);
-        } else if (auto x = this->state_.store().take(addition)) {
-            typename detail::dot_table<T, Replica>::taken_type taken;
-            taken.add(addition, std::move(*x));
-            log->keep(std::move(taken));
+        } else {
+            log->keep(this->state_.store().take(addition));
         }
     }
 };
@@ -17803,10 +17849,11 @@ private:
         delta.state_.context.insert_all(std::move(dots));
         auto mark = marked.entries().front()->second;
         typename rows_type::new_place own(this->state_.store(), x);
-        own.prepare(delta.state_.context, mark);
+        auto change = own.prepare(delta.state_.context, mark);
         if (auto* const log = this->log()) log->keep(std::move(taken));
         own.store() = std::move(mark);
         this->know(*event);
+        change.is_complete = true;
         delta.state_.store() = std::move(marked);
         return delta;
     }
@@ -32957,7 +33004,7 @@ private:
     };
 
     struct block {
-        std::vector<entry> events;
+        coterie::detail::heap_vector<entry> events;
         std::string texts;
 
         void push_back(steady_time at, trace_kind kind, node_id node, node_id peer,
@@ -36295,7 +36342,7 @@ public:
 
     template <std::predicate<const Event&> P>
     void erase_if(P is_unwanted) {
-        std::erase_if(heap_, [&](const item& i) { return is_unwanted(i.what); });
+        heap_.erase_if([&](const item& i) { return is_unwanted(i.what); });
         for (std::size_t i = heap_.size() / fan_out + 1; i-- > 0;)
             if (i < heap_.size()) sift_down(i);
     }
@@ -36341,7 +36388,7 @@ private:
         heap_[i] = std::move(moving);
     }
 
-    std::vector<item> heap_;
+    coterie::detail::heap_vector<item> heap_;
     std::uint64_t next_sequence_ = 0;
 };
 
@@ -36667,7 +36714,7 @@ private:
 
     std::uint64_t at_once_ = 0;
     std::uint64_t messages_ = 0;
-    std::vector<callback<void()>> survived_;
+    coterie::detail::heap_vector<callback<void()>> survived_;
     idle_target idle_;
 };
 
@@ -38087,7 +38134,7 @@ public:
     [[nodiscard]] std::size_t size() const noexcept { return values_.size() - free_.size(); }
 
 private:
-    std::vector<T> values_;
+    coterie::detail::heap_vector<T> values_;
     std::vector<std::uint32_t> free_;
 };
 
@@ -38213,7 +38260,7 @@ private:
     struct content {
         bytes seen;
         bytes durable;
-        std::vector<write> unsynced;
+        coterie::detail::heap_vector<write> unsynced;
         std::uint64_t changed = 0;
     };
 
@@ -38248,7 +38295,7 @@ private:
     std::map<file_id, content> contents_;
     name_table names_;
     name_table durable_names_;
-    std::vector<renaming> renamings_;
+    coterie::detail::heap_vector<renaming> renamings_;
     file_id last_file_ = 0;
 
     std::uint64_t time_ = 0;
@@ -38368,12 +38415,11 @@ COTERIE_DETAIL_DECL expected<void, file_errc> disk::rename(std::string_view from
 
 template <class Affected>
 void disk::make_names_durable(Affected affected) {
-    const auto done = std::remove_if(renamings_.begin(), renamings_.end(), [&](const renaming& r) {
+    renamings_.erase_if([&](const renaming& r) {
         const bool now = affected(r);
         if (now) apply(durable_names_, r);
         return now;
     });
-    renamings_.erase(done, renamings_.end());
     forget_nameless();
 }
 
@@ -38694,10 +38740,10 @@ private:
     std::uint32_t generation_ = 0;
     std::size_t cancelled_ = 0;
 
-    std::vector<steady_time> wakes_;
-    std::vector<detail::event> deferred_;
+    coterie::detail::heap_vector<steady_time> wakes_;
+    coterie::detail::heap_vector<detail::event> deferred_;
 
-    std::vector<detail::event> unsent_;
+    coterie::detail::heap_vector<detail::event> unsent_;
 };
 
 namespace detail {
@@ -39057,8 +39103,8 @@ private:
     wall_time start_;
     detail::world_events events_;
     detail::slot_table<callback<void()>> callbacks_;
-    std::vector<std::unique_ptr<node>> nodes_;
-    std::vector<detail::any_network*> networks_;
+    coterie::detail::heap_vector<std::unique_ptr<node>> nodes_;
+    coterie::detail::heap_vector<detail::any_network*> networks_;
     sim::links links_;
 
     std::vector<std::uint32_t> part_of_;
@@ -39175,12 +39221,12 @@ COTERIE_DETAIL_DECL world::~world() {
 }
 
 COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
-    std::erase(networks_, &c);
+    networks_.erase_if([&c](const detail::any_network* n) { return n == &c; });
     events_.forget(c);
     const auto is_its = [&c](const detail::event& e) { return e.target == &c; };
     for (const auto& n : nodes_) {
-        std::erase_if(n->deferred_, is_its);
-        std::erase_if(n->unsent_, is_its);
+        n->deferred_.erase_if(is_its);
+        n->unsent_.erase_if(is_its);
     }
 }
 
@@ -39483,7 +39529,7 @@ private:
     rng random_;
     detail::slot_table<flight> flights_;
     std::vector<std::uint32_t> held_;
-    std::vector<mailbox> mailboxes_;
+    coterie::detail::heap_vector<mailbox> mailboxes_;
 
     std::map<std::pair<trace::node_id, trace::node_id>, pipe> pipes_;
     bool is_stream_;
@@ -39692,7 +39738,9 @@ void network<Message>::tell(trace::trace_kind kind, trace::node_id at, trace::no
 
 template <class Message>
 auto network<Message>::mailbox_of(const node& self) -> mailbox& {
-    if (mailboxes_.size() <= self.id()) mailboxes_.resize(world_->node_count());
+    if (mailboxes_.size() <= self.id()) {
+        while (mailboxes_.size() < world_->node_count()) mailboxes_.emplace_back();
+    }
     mailbox& box = mailboxes_[self.id()];
     if (box.incarnation != self.incarnation()) {
         box = mailbox{};
@@ -42521,7 +42569,7 @@ private:
     host* host_;
     any_hosted* owner_;
     entries waiting_;
-    std::vector<owned_call> deferred_;
+    heap_vector<owned_call> deferred_;
 
     std::map<std::uint64_t, call_id> moved_;
 };
@@ -43150,7 +43198,7 @@ private:
     std::uint32_t salt_ = 0;
     bool was_created_ = false;
 
-    std::vector<segment> segments_;
+    detail::heap_vector<segment> segments_;
 
     bool appending_ = false;
 
@@ -44300,7 +44348,7 @@ private:
         steady_time deadline;
         std::string left_by_protocols;
         std::string left_behind;
-        std::vector<callback<void(bool)>> callbacks;
+        detail::heap_vector<callback<void(bool)>> callbacks;
     };
     struct ready_wait {
         steady_time since;
@@ -44376,11 +44424,11 @@ private:
     std::uint64_t boot_;
     rng random_;
     host_status status_;
-    std::vector<std::unique_ptr<detail::any_hosted>> protocols_;
+    detail::heap_vector<std::unique_ptr<detail::any_hosted>> protocols_;
 
     std::map<std::string, std::size_t, std::less<>> places_;
     std::map<detail::any_hosted::turn, detail::any_hosted*> deadlines_;
-    std::vector<detail::any_hosted*> due_;
+    detail::heap_vector<detail::any_hosted*> due_;
     timer_map timers_;
     timer_map::node_type spare_timer_;
     std::uint64_t last_timer_ = 0;
@@ -44390,10 +44438,11 @@ private:
     std::optional<steady_time> alarm_;
     std::unique_ptr<detail::host_observer> observer_;
 
-    std::vector<detail::any_hosted*> deferring_;
+    detail::heap_vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
-    std::vector<callback<void()>> thrown_;
+    detail::heap_vector<callback<void()>>
+        thrown_;
     std::optional<std::string> stop_reason_;
     std::string failure_;
     callback_slot<const std::string&> failure_handler_;
@@ -44401,7 +44450,7 @@ private:
 
     stop_state stop_;
     int protocols_on_stack_ = 0;
-    std::vector<ready_wait> ready_waits_;
+    detail::heap_vector<ready_wait> ready_waits_;
     steady_time check_ready_at_ = steady_time::max();
 };
 
@@ -44658,7 +44707,7 @@ COTERIE_DETAIL_DECL void call_table::drop_released_forms() noexcept {
         return call == nullptr || !call->deadline_.has_value();
     };
     std::erase_if(waiting_, [&](const auto& entry) { return has_no_deadline(entry.second); });
-    std::erase_if(deferred_, has_no_deadline);
+    deferred_.erase_if(has_no_deadline);
 }
 
 COTERIE_DETAIL_DECL void call_table::retire(const any_call& call) {
@@ -51962,7 +52011,7 @@ private:
         std::uint64_t last;
         std::size_t bytes;
     };
-    std::vector<append> sent_;
+    coterie::detail::heap_vector<append> sent_;
     std::size_t begin_ = 0;
     std::size_t bytes_ = 0;
 };
@@ -52805,15 +52854,18 @@ struct replica_tasks {
     replica_tasks(const replica_tasks&  ) noexcept {}
     replica_tasks(replica_tasks&& other) noexcept : all(std::move(other.all)) {}
     replica_tasks& operator=(replica_tasks other) noexcept {
-        all.swap(other.all);
+        all = std::move(other.all);
         return *this;
     }
     ~replica_tasks() = default;
 
     void settle(R& r, steady_time now, typename R::output& out) {
-        for (auto at = all.begin(); at != all.end();) {
-            const bool goes_on = (*at)->settle(r, now, out);
-            at = goes_on ? at + 1 : all.erase(at);
+
+        for (std::size_t i = 0; i < all.size();) {
+            if (all[i]->settle(r, now, out))
+                ++i;
+            else
+                all.erase(&all[i]);
         }
     }
     [[nodiscard]] replica_task<R>* find(std::uint64_t number) const noexcept {
@@ -52822,7 +52874,7 @@ struct replica_tasks {
         return nullptr;
     }
 
-    std::vector<std::unique_ptr<replica_task<R>>> all;
+    coterie::detail::heap_vector<std::unique_ptr<replica_task<R>>> all;
 };
 
 }
@@ -52901,7 +52953,7 @@ private:
 
     void thin_out() noexcept;
 
-    std::vector<record_position> all_;
+    coterie::detail::heap_vector<record_position> all_;
 };
 
 #if COTERIE_DETAIL_DEFINITIONS
@@ -52984,48 +53036,19 @@ public:
 
 private:
     [[nodiscard]] bool is_election_quorum(quorum::node_set nodes) const;
-    [[nodiscard]] std::uint64_t committed_by_any(std::span<const std::uint64_t> acknowledged) const;
     [[nodiscard]] quorum::expression majorities() const;
 
     quorum::node_set incoming_;
     quorum::node_set outgoing_;
     quorum::node_set absent_;
-
-    std::size_t plain_voters_ = 0;
     std::vector<std::string> names_;
 
     coterie::detail::boxed<detail::flexible_quorums> rules_;
 };
 
-namespace detail {
-
-struct ordered {
-    constexpr ordered(std::uint64_t a, std::uint64_t b) noexcept
-        : less(b < a ? b : a), more(b < a ? a : b) {}
-
-    std::uint64_t less, more;
-};
-
-constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c) noexcept {
-    const ordered ab(a, b);
-    return ordered(ab.less, ordered(ab.more, c).less).more;
-}
-
-constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c, std::uint64_t d,
-                               std::uint64_t e) noexcept {
-    const ordered ab(a, b), cd(c, d);
-    return median(ordered(ab.less, cd.less).more, ordered(ab.more, cd.more).less, e);
-}
-
-constexpr std::uint64_t median(std::uint64_t a, std::uint64_t b, std::uint64_t c, std::uint64_t d,
-                               std::uint64_t e, std::uint64_t f, std::uint64_t g) noexcept {
-    const ordered ab(a, b), cd(c, d);
-    const ordered low(ab.less, cd.less), high(ab.more, cd.more);
-    const std::uint64_t inner = ordered(low.less, ordered(high.more, e).less).more;
-    return median(low.more, high.less, inner, f, g);
-}
-
 #if COTERIE_DETAIL_DEFINITIONS
+
+namespace detail {
 
 inline bool has_majority(quorum::node_set nodes, quorum::node_set voters) noexcept {
     return voters.empty() || (nodes & voters).size() > voters.size() / 2;
@@ -53059,40 +53082,16 @@ inline quorum::node_set places(const name_list& some, std::span<const std::strin
 
 inline std::uint64_t majority_index(quorum::node_set voters,
                                     std::span<const std::uint64_t> acknowledged) {
-    std::array<std::uint64_t, max_members + 1> x;
+    if (voters.empty()) return std::numeric_limits<std::uint64_t>::max();
+    std::array<std::uint64_t, max_members> indexes;
     std::size_t size = 0;
-    for (const unsigned node : voters) x[size++] = acknowledged[node];
-
-    x[size] = 0;
-    switch (size) {
-        case 0: return std::numeric_limits<std::uint64_t>::max();
-        case 1: return x[0];
-        case 2:
-        case 3: return median(x[0], x[1], x[2]);
-        case 4:
-        case 5: return median(x[0], x[1], x[2], x[3], x[4]);
-        case 6:
-        case 7: return median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
-        default: break;
-    }
-    std::sort(x.data(), x.data() + (size | 1));
-    return x[size / 2];
+    for (const unsigned node : voters) indexes[size++] = acknowledged[node];
+    std::sort(indexes.data(), indexes.data() + size);
+    const std::size_t majority = size / 2 + 1;
+    return indexes[size - majority];
 }
 
-#endif
-
 }
-
-inline std::uint64_t quorum_config::committed(std::span<const std::uint64_t> acknowledged) const {
-    COTERIE_ASSERT(acknowledged.size() >= names_.size());
-    const std::uint64_t* const x = acknowledged.data();
-    if (plain_voters_ == 3) return detail::median(x[0], x[1], x[2]);
-    if (plain_voters_ == 5) return detail::median(x[0], x[1], x[2], x[3], x[4]);
-    if (plain_voters_ == 7) return detail::median(x[0], x[1], x[2], x[3], x[4], x[5], x[6]);
-    return committed_by_any(acknowledged);
-}
-
-#if COTERIE_DETAIL_DEFINITIONS
 
 COTERIE_DETAIL_DECL quorum_config::quorum_config() noexcept = default;
 COTERIE_DETAIL_DECL quorum_config::quorum_config(const quorum_config&) = default;
@@ -53112,11 +53111,7 @@ COTERIE_DETAIL_DECL expected<quorum_config, configuration_errc> quorum_config::o
     made.outgoing_ = detail::places(detail::heard_among(c, c.outgoing), names);
     for (const member_disk& disk : c.disks)
         if (disk.number == 0) made.absent_ = made.absent_ | detail::places({disk.node}, names);
-    if (!detail::has_rule(c)) {
-        if ((made.outgoing_ | made.absent_).empty() && made.incoming_.size() == names.size())
-            made.plain_voters_ = names.size();
-        return made;
-    }
+    if (!detail::has_rule(c)) return made;
     const auto rules = detail::read_rules(c);
     if (!rules.has_value()) return unexpected(rules.error());
     made.rules_ = coterie::detail::boxed<detail::flexible_quorums>(
@@ -53144,8 +53139,9 @@ COTERIE_DETAIL_DECL vote_result quorum_config::votes(quorum::node_set granted,
     return is_election_quorum(voters() - refused) ? vote_result::pending : vote_result::lost;
 }
 
-COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed_by_any(
+COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed(
     std::span<const std::uint64_t> acknowledged) const {
+    COTERIE_ASSERT(acknowledged.size() >= names_.size());
     std::array<std::uint64_t, max_members> present;
     if (!absent_.empty()) {
         for (const unsigned node : voters())
@@ -53153,9 +53149,9 @@ COTERIE_DETAIL_DECL std::uint64_t quorum_config::committed_by_any(
         acknowledged = present;
     }
     if (rules_.has_value()) return detail::rule_index(rules_->commits, incoming_, acknowledged);
-    const std::uint64_t index = detail::majority_index(incoming_, acknowledged);
-    if (outgoing_.empty()) return index;
-    return std::min(index, detail::majority_index(outgoing_, acknowledged));
+
+    return std::min(detail::majority_index(incoming_, acknowledged),
+                    detail::majority_index(outgoing_, acknowledged));
 }
 
 COTERIE_DETAIL_DECL quorum::expression quorum_config::majorities() const {
@@ -53200,25 +53196,6 @@ struct entry_mark {
 
     friend bool operator==(const entry_mark&, const entry_mark&) = default;
 };
-
-namespace detail {
-
-COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark);
-COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count);
-
-#if COTERIE_DETAIL_DEFINITIONS
-
-COTERIE_DETAIL_DECL void add_mark(std::vector<entry_mark>& marks, const entry_mark& mark) {
-    marks.push_back(mark);
-}
-
-COTERIE_DETAIL_DECL void drop_marks(std::vector<entry_mark>& marks, std::size_t count) {
-    marks.erase(marks.begin(), marks.begin() + static_cast<std::ptrdiff_t>(count));
-}
-
-#endif
-
-}
 
 template <class Command>
 class entry_run {
@@ -53309,9 +53286,7 @@ private:
     friend codec<entry_run>;
 
     void append_marks(const entry_run& from, std::uint64_t begin, std::uint64_t end);
-    void begin_term(std::uint64_t term) {
-        detail::add_mark(marks_, {.index = next(), .term = term});
-    }
+    void begin_term(std::uint64_t term) { marks_.push_back({.index = next(), .term = term}); }
     void add_commands(std::span<const Command> commands) {
         commands_.insert(commands_.end(), commands.data(), commands.data() + commands.size());
     }
@@ -53321,7 +53296,7 @@ private:
     }
     void push_mark(const entry_mark& m) {
         if (empty()) term_ = m.term;
-        detail::add_mark(marks_, m);
+        marks_.push_back(m);
         commands_.emplace_back();
     }
 
@@ -53352,14 +53327,14 @@ void entry_run<Command>::append_marks(const entry_run& from, std::uint64_t begin
     if (empty()) term_ = from.term_at(begin);
     std::size_t next = from.marks_until(begin - 1);
     if (from.marks_[next].index != begin && from.term_at(begin) != last_term())
-        detail::add_mark(marks_, {.index = begin, .term = from.term_at(begin)});
+        marks_.push_back({.index = begin, .term = from.term_at(begin)});
 
     const entry_mark& at_begin = from.marks_[next];
     if (at_begin.index == begin && at_begin.kind == entry_kind::command &&
         at_begin.term == last_term())
         ++next;
     for (; next < from.marks_.size() && from.marks_[next].index < end; ++next)
-        detail::add_mark(marks_, from.marks_[next]);
+        marks_.push_back(from.marks_[next]);
 }
 
 template <class Command>
@@ -53379,7 +53354,7 @@ void entry_run<Command>::drop_before(std::uint64_t index) {
     if (gone > 0) term_ = marks_[gone - 1].term;
     if (gone > 0 && marks_[gone - 1].index == index && marks_[gone - 1].kind != entry_kind::command)
         --gone;
-    detail::drop_marks(marks_, gone);
+    marks_.erase(marks_.begin(), marks_.begin() + static_cast<std::ptrdiff_t>(gone));
     commands_.erase(commands_.begin(),
                     commands_.begin() + static_cast<std::ptrdiff_t>(index - first_));
     first_ = index;
@@ -53487,8 +53462,7 @@ private:
             if (!is_in_order || !is_needed || what > 2 ||
                 terms > coterie::consensus::max_index - term || (i == 0 && gap == 0 && terms > 0))
                 return void(r.fail(decode_errc::invalid_value));
-            consensus::detail::add_mark(
-                x.marks_, {.index = at += gap, .term = term += terms, .kind = kind(what)});
+            x.marks_.push_back({.index = at += gap, .term = term += terms, .kind = kind(what)});
             if (x.marks_.back().kind == kind::members) {
                 auto members = r.read<coterie::consensus::configuration>();
                 if (!members.has_value()) return;
@@ -54026,7 +54000,6 @@ struct raft_state {
     }
 
     void add_read(std::uint64_t number, const std::string& from, steady_time now);
-    void erase_reads(callback<bool(const waiting_read&)> is_over);
 
     [[nodiscard]] bool is_certain(const waiting_read& r) const noexcept {
         return r.is_confirmed && r.index <= commit_;
@@ -54057,7 +54030,7 @@ struct raft_state {
     persist_token ballot_token_ = 0;
     persist_token identity_token_ = 0;
     std::uint64_t durable_ = 0;
-    std::vector<write> writes_;
+    coterie::detail::heap_vector<write> writes_;
     record_positions positions_;
 
     std::uint64_t applied_ = 0;
@@ -54112,7 +54085,7 @@ struct raft_state {
     leaving_state leaving_;
     bool is_state_wanted_ = false;
 
-    std::vector<waiting_read> reads_;
+    coterie::detail::heap_vector<waiting_read> reads_;
     std::uint64_t last_read_ = 0;
 
     std::uint64_t asked_read_ = 0;
@@ -54139,7 +54112,8 @@ struct raft_state {
     std::uint64_t timeouts_outside_ = 0;
     std::uint64_t next_ticket_ = 0;
     std::uint64_t change_requests_ = 0;
-    std::vector<std::pair<std::uint64_t, change_outcome>> outcomes_;
+    coterie::detail::heap_vector<std::pair<std::uint64_t, change_outcome>>
+        outcomes_;
 
     steady_time offer_at_ = steady_time::min();
     std::uint64_t watched_term_ = 0;
@@ -55934,7 +55908,7 @@ private:
     steady_time measure_at_ =
         steady_time::min();
 
-    std::vector<request> requests_;
+    coterie::detail::heap_vector<request> requests_;
     std::size_t begin_ = 0;
     std::uint64_t first_ = 1;
     std::uint64_t last_sent_ = 0;
@@ -57509,7 +57483,7 @@ void basic_raft<C, E, M>::end_read(std::uint64_t number, raft_event::kind how, o
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::release_reads(output& out) {
-    erase_reads([&](const waiting_read& r) {
+    reads_.erase_if([&](const waiting_read& r) {
         if (!r.is_confirmed) return false;
         if (r.from.empty()) {
             if (r.index > applied_) return false;
@@ -57532,7 +57506,7 @@ void basic_raft<C, E, M>::fail_reads(output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::expire_reads(steady_time now, output& out) {
-    erase_reads([&](const waiting_read& r) {
+    reads_.erase_if([&](const waiting_read& r) {
         if (is_certain(r) || now < r.ends_at) return false;
         if (r.from.empty()) end_read(r.number, raft_event::kind::read_failed, out);
         return true;
@@ -57608,11 +57582,6 @@ COTERIE_DETAIL_DECL void detail::raft_state::add_read(std::uint64_t number, cons
     reads_.push_back({.number = number,
                       .from = from,
                       .ends_at = saturating_add(now, options_.election_timeout)});
-}
-
-COTERIE_DETAIL_DECL void detail::raft_state::erase_reads(
-    callback<bool(const waiting_read&)> is_over) {
-    std::erase_if(reads_, [&](const waiting_read& r) { return is_over(r); });
 }
 
 #endif
