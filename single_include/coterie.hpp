@@ -39216,8 +39216,13 @@ COTERIE_DETAIL_DECL world::~world() {
         n->end_program();
         n->make_program_.reset();
     }
-    nodes_.clear();
-    for (detail::any_network* n : networks_) n->on_end_of_world();
+    std::exchange(callbacks_, {});
+
+    while (!networks_.empty()) {
+        detail::any_network* const last = networks_.back();
+        networks_.pop_back();
+        last->on_end_of_world();
+    }
 }
 
 COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
@@ -39504,7 +39509,10 @@ private:
 
     void on_event(std::uint64_t token) override;
     void on_release(trace::node_id from, trace::node_id to) override;
-    void on_end_of_world() noexcept override { world_ = nullptr; }
+    void on_end_of_world() noexcept override {
+        world_ = nullptr;
+        std::exchange(mailboxes_, {});
+    }
 
     void launch(trace::node_id from, trace::node_id to, trace::message_number number, Message m,
                 const link_profile& profile);

@@ -175,7 +175,10 @@ private:
 
     void on_event(std::uint64_t token) override;
     void on_release(trace::node_id from, trace::node_id to) override;
-    void on_end_of_world() noexcept override { world_ = nullptr; }
+    void on_end_of_world() noexcept override {
+        world_ = nullptr;
+        std::exchange(mailboxes_, {});
+    }
 
     void launch(trace::node_id from, trace::node_id to, trace::message_number number, Message m,
                 const link_profile& profile);

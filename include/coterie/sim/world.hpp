@@ -260,7 +260,7 @@ class any_network : public event_target {
 public:
     /// A link that held messages does so no more.
     virtual void on_release(trace::node_id from, trace::node_id to) = 0;
-    /// The world is destroyed first.
+    /// The world is destroyed first. Its nodes still exist.
     virtual void on_end_of_world() noexcept = 0;
 
 protected:
@@ -353,8 +353,13 @@ COTERIE_DETAIL_DECL world::~world() {
         n->end_program();
         n->make_program_.reset();
     }
-    nodes_.clear();
-    for (detail::any_network* n : networks_) n->on_end_of_world();
+    std::exchange(callbacks_, {});
+    // The end of one network's handlers may destroy another network, which then leaves the list.
+    while (!networks_.empty()) {
+        detail::any_network* const last = networks_.back();
+        networks_.pop_back();
+        last->on_end_of_world();
+    }
 }
 
 COTERIE_DETAIL_DECL void world::forget(const detail::any_network& c) {
