@@ -2222,7 +2222,7 @@ private:
     }
     [[COTERIE_DETAIL_ALWAYS_INLINE]] void release() noexcept {
         clear();
-        if (data_ != buffer()) free_bytes(data_, alignof(T));
+        if (data_ != buffer()) free_bytes(static_cast<void*>(data_), alignof(T));
     }
 
     template <class Reference, class Other>
@@ -2231,7 +2231,8 @@ private:
             if (other.size_ == 1) {
                 ::new (static_cast<void*>(data_)) T(other.front());
             } else if (other.size_ != 0) {
-                std::memcpy(static_cast<void*>(data_), other.data_, other.size_ * sizeof(T));
+                std::memcpy(static_cast<void*>(data_), static_cast<const void*>(other.data_),
+                            other.size_ * sizeof(T));
             }
             size_ = other.size_;
         } else {
@@ -2258,7 +2259,8 @@ private:
     }
 
     [[gnu::noinline]] void reallocate(std::size_t capacity) {
-        COTERIE_ASSERT(capacity < std::size_t{1} << 31 && capacity <= PTRDIFF_MAX / sizeof(T));
+        COTERIE_ASSERT(capacity < std::size_t{1} << 31);
+        COTERIE_ASSERT(capacity <= PTRDIFF_MAX / sizeof(T));
         small_vector other;
         if (capacity > inline_capacity) {
             other.data_ = static_cast<T*>(allocate_bytes(capacity * sizeof(T), alignof(T)));

@@ -25,6 +25,7 @@ inline void free_bytes(void* memory, std::size_t alignment) noexcept {
     if (alignment <= __STDCPP_DEFAULT_NEW_ALIGNMENT__) return ::operator delete(memory);
     ::operator delete(memory, std::align_val_t{alignment});
 }
+
 /// An element whose move may throw stays on the heap, so that a move of the vector cannot throw.
 template <class T, std::size_t Inline>
 inline constexpr std::uint32_t inline_capacity_for =
@@ -175,7 +176,7 @@ private:
     }
     [[COTERIE_DETAIL_ALWAYS_INLINE]] void release() noexcept {
         clear();
-        if (data_ != buffer()) free_bytes(data_, alignof(T));
+        if (data_ != buffer()) free_bytes(static_cast<void*>(data_), alignof(T));
     }
 
     /// Copies or moves the elements of another vector. Requires: this one is empty, and has room.
@@ -185,7 +186,8 @@ private:
             if (other.size_ == 1) {
                 ::new (static_cast<void*>(data_)) T(other.front());
             } else if (other.size_ != 0) {
-                std::memcpy(static_cast<void*>(data_), other.data_, other.size_ * sizeof(T));
+                std::memcpy(static_cast<void*>(data_), static_cast<const void*>(other.data_),
+                            other.size_ * sizeof(T));
             }
             size_ = other.size_;
         } else {
@@ -213,7 +215,8 @@ private:
     }
 
     [[gnu::noinline]] void reallocate(std::size_t capacity) {
-        COTERIE_ASSERT(capacity < std::size_t{1} << 31 && capacity <= PTRDIFF_MAX / sizeof(T));
+        COTERIE_ASSERT(capacity < std::size_t{1} << 31);
+        COTERIE_ASSERT(capacity <= PTRDIFF_MAX / sizeof(T));
         small_vector other;
         if (capacity > inline_capacity) {
             other.data_ = static_cast<T*>(allocate_bytes(capacity * sizeof(T), alignof(T)));
