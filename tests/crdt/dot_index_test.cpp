@@ -26,7 +26,9 @@ struct fragile_name {
 
     fragile_name() = default;
     fragile_name(const fragile_name& /*other*/) {
-        if (copies_left >= 0 && copies_left-- == 0) throw std::runtime_error("a copy has failed");
+        if (copies_left < 0) return;
+        --copies_left;
+        if (copies_left < 0) throw std::runtime_error("a copy has failed");
     }
     fragile_name(fragile_name&&) noexcept = default;
     fragile_name& operator=(const fragile_name& other) { return *this = fragile_name(other); }
