@@ -44451,8 +44451,7 @@ private:
     detail::heap_vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
-    detail::heap_vector<callback<void()>>
-        thrown_;
+    detail::heap_vector<callback<void()>> thrown_;
     std::optional<std::string> stop_reason_;
     std::string failure_;
     callback_slot<const std::string&> failure_handler_;
@@ -54122,8 +54121,8 @@ struct raft_state {
     std::uint64_t timeouts_outside_ = 0;
     std::uint64_t next_ticket_ = 0;
     std::uint64_t change_requests_ = 0;
-    coterie::detail::heap_vector<std::pair<std::uint64_t, change_outcome>>
-        outcomes_;
+
+    coterie::detail::heap_vector<std::pair<std::uint64_t, change_outcome>> outcomes_;
 
     steady_time offer_at_ = steady_time::min();
     std::uint64_t watched_term_ = 0;

@@ -340,8 +340,8 @@ private:
     detail::heap_vector<detail::any_hosted*> deferring_;
     steady_time deferred_until_ = steady_time::max();
 
-    detail::heap_vector<callback<void()>>
-        thrown_;                              // Each of them throws an exception of users' code.
+    // Each of them throws an exception of users' code.
+    detail::heap_vector<callback<void()>> thrown_;
     std::optional<std::string> stop_reason_;  // why calls are refused
     std::string failure_;
     callback_slot<const std::string&> failure_handler_;

@@ -294,8 +294,8 @@ struct raft_state {
     std::uint64_t timeouts_outside_ = 0;
     std::uint64_t next_ticket_ = 0;
     std::uint64_t change_requests_ = 0;
-    coterie::detail::heap_vector<std::pair<std::uint64_t, change_outcome>>
-        outcomes_;  // with their terms
+    // Each outcome stands with its term.
+    coterie::detail::heap_vector<std::pair<std::uint64_t, change_outcome>> outcomes_;
 
     // Priorities.
     steady_time offer_at_ = steady_time::min();
