@@ -28,7 +28,7 @@ install(
 configure_file(cmake/coterie.pc.in coterie.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/coterie.pc DESTINATION ${CMAKE_INSTALL_DATADIR}/pkgconfig COMPONENT headers)
 
-# What debuggers need to print the library's types: docs/debugging.md.
+# What debuggers need to print the library's types: docs/install.md.
 install(FILES tools/debugger/coterie_gdb.py tools/debugger/coterie.natvis
         DESTINATION ${CMAKE_INSTALL_DATADIR}/coterie/debugger COMPONENT headers
 )
@@ -44,7 +44,8 @@ if(COTERIE_BUILD_EXAMPLES)
             TYPE BIN RENAME ${name}${CMAKE_EXECUTABLE_SUFFIX}
             COMPONENT tools OPTIONAL
         )
-        install(CODE "if(NOT EXISTS \"$<TARGET_FILE:${program}>\")
+        # Only someone who asks for the tools misses one.
+        install(CODE "if(CMAKE_INSTALL_COMPONENT AND NOT EXISTS \"$<TARGET_FILE:${program}>\")
                           message(STATUS \"Not built, so not installed: ${name}\")
                       endif()" COMPONENT tools)
     endforeach()
