@@ -10,6 +10,10 @@
 //
 // The caller's thread only reads the file. Its writes collect in memory, and one thread of the store writes them in
 // batches. Another one reads ahead. Link with SQLite (coterie::sqlite).
+//
+// The store and the Raft log belong together. To move a node, stop it and copy both, with the `-wal` file. A damaged page is
+// found when it is read, and a damaged file header gives `foreign` or `unsupported_version`. Damage to the last batch, together
+// with a power failure, can pass for a torn write. The node then replays that batch from Raft's log, or refuses to start.
 
 #include <algorithm>
 #include <cstddef>

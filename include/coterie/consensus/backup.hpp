@@ -7,6 +7,8 @@
 // A backup is the state at one index, with every command that was acknowledged before it began. It comes in parts, and each
 // is asked for, so a slow reader holds the backup back. A state in memory is encoded at once, as for a snapshot. Rows on disk
 // are scanned in short steps, and the writes that the scan would miss join them.
+// The node buffers 4 MiB of rows. It buffers such writes up to `max_catch_up_bytes` or `max_uncommitted_bytes`, whichever is
+// more. It runs at most eight backups and comparisons at a time.
 //
 // A machine may have `static constexpr std::string_view backup_label`. A restore refuses a backup with another label.
 

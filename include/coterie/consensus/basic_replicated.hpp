@@ -67,6 +67,10 @@ concept applies_commands =
 ///
 /// A state whose copies are cheap may have `static constexpr bool copies_on_write = true` and `std::size_t encoded_size()
 /// const`, which estimates its encoding quickly. A large snapshot is then encoded from a copy, on another thread.
+/// That thread also destroys the copy, while `apply` changes the original. The estimate counts in the limits, so err upwards.
+/// The node encodes on its own thread below 1 MiB, above `max_state_bytes`, without `verifies_in_background`, and for a
+/// transfer or a backup.
+///
 /// Each snapshot is verified by decoding it. `using verified_as = T` spares that second state, if the codec of `T` accepts
 /// the same bytes and keeps nothing.
 ///
@@ -101,9 +105,11 @@ struct replicated_options {
     bool tells_applied = false;  ///< whether the event `applied` comes
     /// The largest encoding of a state in memory. Above it `submit` returns state_too_large, unless the machine has
     /// `bool may_grow(const command&) const` and that returns false. Encoding pauses the node in proportion to it.
+    /// A rejected `submit` measures the state again, at most once in ten election timeouts.
     std::size_t max_state_bytes = std::size_t{256} << 20;
     /// Whether a snapshot of 1 MiB or more is verified on another thread. Set it to false if decoding a state, or destroying
-    /// it, uses data that is shared and not thread-safe.
+    /// it, uses data that is shared and not thread-safe. That thread needs POSIX threads in the C library. The log is compacted
+    /// 50 to 80 ms per MB later: voters take turns, so that a majority has a free disk.
     bool verifies_in_background = true;
 
     /// Returns the name of the first invalid option and what was expected, or null.
@@ -126,7 +132,7 @@ enum class replicated_event_kind : std::uint8_t {
     readable,  ///< the read `number` is allowed now: call `query`
     read_failed,      ///< no leader has confirmed the read `number`; ask again
     leader_changed,   ///< `node` leads in term `number`; an empty name means no leader
-    members_changed,  ///< the members of entry `number` count from now on
+    members_changed,  ///< the members of entry `number` count; a restart repeats old ones
     disk_lost,        ///< `node` came back with an empty disk; remove it and add it again
     majority_forced,  ///< somebody has called `force_members`; answered commands may be lost
     applied,        ///< the state is the one after entry `number`; comes only with `tells_applied`

@@ -9,7 +9,9 @@
 //   node.apply(now, out, [&](std::uint64_t index, std::int64_t by) { sum += by; });
 //
 // Most programs want consensus/replicated.hpp. It also applies the commands, removes repeated ones, and takes
-// snapshots.
+// snapshots. With `raft` alone, a failover can lose a proposal, and a retry can apply it twice. Call `apply` on the event
+// `committed`, `send_snapshot` on `snapshot_wanted`, and `install_snapshot` on `snapshot_ready`. Also call `save_snapshot`
+// periodically, or the log grows without bound. On a host, make these calls inside `call`.
 //
 // Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", ATC 2014; Ongaro, "Consensus:
 // Bridging Theory and Practice", 2014: chapters 3 (elections, leader transfer), 4 (members), 5 (snapshots), 6 (clients,

@@ -55,13 +55,14 @@ struct raft_options {
     std::uint32_t max_drift_ppm = 10'000;
     /// After this time without work a cluster sends no heartbeats, until a node is asked for something. For processes
     /// with thousands of clusters. Meanwhile nobody notices a dead leader, so the next command may wait for an
-    /// election. 0: never.
+    /// election. 0: never. A custom driver must call `met` when a peer restarts, so that an empty disk is detected.
     std::chrono::nanoseconds hibernate_after = std::chrono::nanoseconds(0);
 
     // Elections.
     bool pre_vote = true;      ///< a node asks whether it would win before it starts an election
     bool check_quorum = true;  ///< a leader that reaches no majority steps down
     /// Whether nodes promise their leader a time in which they elect no other one. Needed for reads by lease.
+    /// It implies `check_quorum`.
     bool leases = true;
     bool steps_down_when_removed = true;  ///< a leader that was removed stops leading
 
@@ -95,7 +96,9 @@ struct raft_options {
     /// larger, its size counts. With a state on disk they are kept for any follower that is behind.
     std::size_t max_catch_up_bytes = std::size_t{64} << 20;
 
-    /// A leader hands over to a voter with a higher priority than its own, once that voter has kept up for a while.
+    /// A leader hands over to a voter with a higher priority than its own, once that voter has kept up for three election
+    /// timeouts. It does so also after a `transfer_to` of yours. Each transfer to that voter and each of its terms doubles this
+    /// probation, up to 1,024 times, until it has led for 60 election timeouts. So a crash loop causes no flapping.
     std::uint32_t priority = 0;
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.

@@ -8,7 +8,8 @@
 //                                             {.name = "x", .first_voters = {"x", "y", "z"}}, machine, files, "x.data/names");
 //
 // The new log has the state of the backup, and neither the members, the sessions nor the id of the old cluster. The first
-// leader draws a new id. Before and after that, the new and the old nodes refuse each other.
+// leader draws a new id. Before and after that, the new and the old nodes refuse each other. If first voters were given
+// different backups, one refuses the leader with `log_reverted`, or takes the leader's state.
 
 #include <algorithm>
 #include <chrono>

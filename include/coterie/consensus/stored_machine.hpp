@@ -15,6 +15,7 @@
 // whenever the rows were replaced. To take over from a `state_machine`, name that one `using in_memory = ...` and write its
 // rows in `void import_state(const in_memory&)`. Either function may return an error as a expected, a std::error_code or
 // a std::errc. The node then stops, as after a failure of its store.
+// It commits no imported row. A machine that also has a codec stays in memory if `store()` returns null.
 //
 // `apply` runs on the protocol thread. So that it does not wait for the disk, give the machine `void prefetch(const command&)`,
 // which passes the keys of a command to `state_store::prefetch`.

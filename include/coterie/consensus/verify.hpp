@@ -10,7 +10,13 @@
 //
 // Each member hashes its state at one index of the log. The default is the hash of a state's encoding, or of its rows. If equal
 // states can differ in those, give a machine in memory `std::uint64_t state_digest() const`. A machine on disk gets
-// `void begin_state_digest()` and `std::optional<std::uint64_t> continue_state_digest()`. See docs/backup.md.
+// `void begin_state_digest()` and `std::optional<std::uint64_t> continue_state_digest()`.
+// The first begins a digest of the present state, and forgets an unfinished one, as `reload` should. The second does one short
+// step, may `prefetch` for the next, and returns the digest at the end. `apply` runs between the steps, and must not change the
+// result. All nodes must define the digest alike. examples/kv/engines/raft/keys_digest.hpp has all three functions.
+//
+// Rows are scanned in steps of 64 KiB, in constant memory. A write to a row that the scan has not reached costs one more read.
+// The call waits for silent members until no replica has reported progress for ten election timeouts.
 //
 // Only the node that asks needs this header.
 
@@ -39,7 +45,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 /// Why the replicas were not compared.
 enum class verify_errc : std::uint8_t {
-    /// The request was not committed within ten election timeouts. To do: restore the majority.
+    /// The request was not committed within ten election timeouts. To do: start or reconnect a majority of the voters.
     no_leader,
     /// Too many backups and comparisons are in flight on this node. To do: try again later.
     busy,

@@ -77,6 +77,9 @@ public:
     /// Counts a dropped follower or a new node again, once it responds that it has all acknowledged entries. Then the
     /// event `in_sync` comes, and the node may be chosen to lead. A new node joins `members()` on all nodes. Count it
     /// in n before you admit it. Errors: not_leader; unknown_node for this node itself.
+    ///
+    /// In synchronous mode, `in_sync` waits until all members that are not dropped have stored the new list. In semi-synchronous
+    /// mode, a follower that has lost entries also counts again once k other followers, or all others, have accepted the leader.
     result<void> admit(const std::string& node, steady_time now, output& out);
     /// Sets the nodes that get the log when this node leads the next time. Call it just before `lead`, which stores the
     /// list and sends it to them. Until then a restart or the list of a later leader replaces it, and `admit` extends it.
@@ -104,6 +107,7 @@ public:
     // Snapshots.
 
     /// Saves the application's state after `applied()` as a snapshot. It takes the place of the entries up to there.
+    /// `snapshot_due` asks for it when the applied log has outgrown both 16 MiB and the last snapshot.
     void save_snapshot(std::vector<std::byte> state, output& out);
     /// Sends the application's state after `applied()` to a follower: the answer to `snapshot_wanted`. Errors:
     /// not_leader, too_large, no_state.
@@ -161,14 +165,17 @@ public:
         // Its new process may load what the last one could not.
         if (follower* const f = find(peer)) f->backoff = {};
     }
-    /// Ships a leader's log during `host::stop` and `host::leave`. See `stop_progress`.
+    /// Ships a leader's log during `host::stop` and `host::leave`. See `stop_progress`. It fails if no follower has all
+    /// acknowledged entries. A leave also fails if this process has led without shipping them, or has rejected a leader
+    /// that lacks them.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// Fails the leave of a node with a log, unless it has a list of `members()` that lacks it.
     [[nodiscard]] bool is_still_member() const {
         const bool is_listed = std::ranges::find(members(), identity_.name) != members().end();
         return log_.last() > 0 && (is_leader_ || is_listed || members().empty());
     }
-    /// Returns what `host::wait_until_ready` waits for, or an empty text.
+    /// Returns what `host::wait_until_ready` waits for, or an empty text. A leader is ready when enough followers respond for it
+    /// to commit, and a follower when it hears from the leader. Both must have applied all that the leader reports as committed.
     std::string why_not_ready(steady_time since, steady_time now, output& out) const;
     /// See `member_protocol`.
     std::optional<std::vector<std::string>> take_changed_members() {

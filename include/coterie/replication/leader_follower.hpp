@@ -29,6 +29,10 @@
 // these entries, on the old leader as well. Then the application loads the new leader's state, or undoes the entries
 // (`rewound`).
 //
+// `lead` generates a tag for its epoch, which the log stores and messages carry. A node rejects a leader with `other_cluster` if
+// their `cluster` numbers differ, or if their logs have different tags for one epoch. Unless the mode is asynchronous, it also
+// does so if their logs begin in different epochs, as when the leader was promoted with an empty disk.
+//
 // If the nodes should elect the leader themselves, take consensus/raft.hpp.
 
 #include <coterie/replication/basic_leader_follower.hpp>             // IWYU pragma: export
