@@ -82,6 +82,8 @@ public:
     }
     /// Removes the present process of a member on all nodes, for good. Each node gets the event `removed`, and so does
     /// that process if it still runs. A new process of that name joins like any other. Errors: unknown_member.
+    /// A contact is tried even after its removal. A removed process joins again if it returns after `forget_after`, or
+    /// after `max_removed` has displaced its removal.
     expected<void, error> remove(std::string_view name, steady_time now, output& out);
     /// Changes the metadata of this node, which all members see. Errors: too_large.
     expected<void, error> set_metadata(std::string metadata, steady_time now, output& out);

@@ -35,6 +35,7 @@ struct swim_identity {
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     std::string metadata{};  ///< a text of the application that all members see, up to 512 bytes
     /// A number above every earlier incarnation of this node, if you know one. With 1, the node asks the others.
+    /// To save that exchange, store `status().incarnation` and restart with one more.
     std::uint64_t incarnation = 1;
 };
 
