@@ -75,6 +75,7 @@ public:
 
     /// Takes this node out of the roster. Stop its work first: the others take over without a wait. The event
     /// `must_stop` follows when they no longer need this node. `host::leave` makes this call.
+    /// After a failure they may need it until the failed member is marked as down.
     void leave(steady_time now, output& out);
     /// Returns whether this node has stopped, and SWIM has told the others.
     [[nodiscard]] bool has_left() const noexcept { return swim_.has_left(); }

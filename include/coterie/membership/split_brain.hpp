@@ -11,6 +11,8 @@
 //
 // All nodes need the same strategy with the same settings. If the views differ, two sides can survive, and views from
 // SWIM do differ. Give the strategy to split_brain_resolver.hpp, unless your nodes agree on their members already.
+// Views may differ by one transition of some members. A side stops if such an unseen transition could make it the loser,
+// which is stricter than Akka.
 //
 // Source: the rules of Akka's split brain resolver, from its documentation and SplitBrainResolverSpec.
 
@@ -90,6 +92,7 @@ struct keep_oldest {
 };
 
 /// Keeps the side that reaches one named member. The cluster ends with that member.
+/// While that member has left, any failure stops the cluster.
 struct keep_referee {
     std::string_view referee;
     /// All members go if the referee's side has fewer full members than this.

@@ -15,6 +15,11 @@
 // surviving sides of the strategy as quorums. A node stays active only while such a side responds to its roll calls.
 // Only steady time is used, and nothing is stored. docs/split-brain.md states the timing.
 //
+// A broken link between two other members stops nobody, except with `down_everybody` and `lease_majority`. The holder of
+// a lease at once removes each member that it cannot reach, even if the cause is heavy packet loss. A node with a plain
+// `swim` under the same protocol name takes part in gossip, but is never admitted or counted. If two clusters meet, one
+// that is more than a quarter older stays. Otherwise the one with the higher epoch stays.
+//
 // Source: Lamport, "Paxos Made Simple", 2001; Gray, Cheriton, "Leases", SOSP 1989.
 
 #include <coterie/membership/basic_split_brain_resolver.hpp>  // IWYU pragma: export
