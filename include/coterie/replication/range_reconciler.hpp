@@ -13,6 +13,9 @@
 // there. The peer answers from its present set and remembers nothing. Both sets may change meanwhile. Then an item that
 // came or went may be left out, or named although it is not missing any more. The next reconciliation finds it.
 //
+// A fingerprint is the sum of the keyed hashes of a range's items. The nodes take turns splitting each range that
+// differs. Once a range holds about 50 items, the peer sends a short hash of each item.
+//
 // For a million items that differ in 100, the messages take 50 kB in 3 round trips. Equal sets take one small message
 // each way.
 //
