@@ -48,6 +48,7 @@ public:
 
     /// Whether an update must see all acknowledged updates, as its own constant or member function of this name says.
     /// Removing from a set must, counting need not. The default is true, which costs a read before the update.
+    /// A sloppy update reads `pw` replicas. An applying replica that is behind costs one more round trip and sync.
     [[nodiscard]] static constexpr bool needs_quorum([[maybe_unused]] const update& u) {
         if constexpr (requires { u.needs_quorum(); })
             return u.needs_quorum();

@@ -32,6 +32,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 ///
 /// It is a key_value_store. Opening it reads everything. When the log has grown to twice the size of the keys, `sync`
 /// writes all keys once more and begins a new log.
+/// If a value throws meanwhile, that one sync fails, and the log grows until you overwrite the key.
 /// Complexity: as memory_store; a commit is linear in its bytes. Thread safety: none.
 template <class Key, replicated_value Value, file_system Files>
 class logged_store {

@@ -10,6 +10,12 @@
 //   map.write("colour", "red", [](auto written) { ... });
 //
 // It is a `coordinator` and a `replica`. Their headers list all options and events.
+// Without a host, call `run_on` before `start` to set the message limit. Each sent request ends with one `answered`.
+//
+// An exception out of `read`, `read_since` or `write` reaches the caller, and no callback is called. If the store throws,
+// the replica refuses that request and goes on, and the exception comes out of the host's event loop. The store must stay
+// usable. If the decoder of a message throws, the message is lost. The host stops if the encoder throws, or if a key or a
+// value throws while the map handles a message, a timeout or a store's result.
 
 #include <cstddef>
 #include <cstdint>

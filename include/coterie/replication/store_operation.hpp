@@ -83,6 +83,7 @@ enum class store_errc : std::uint8_t {
 }
 
 /// A store in which a replica keeps its keys, in the order of their tokens. A token is the hash of a key.
+/// Keys of one token are ordered too. In a signed SQL column, store `token - 2^63`.
 ///
 /// - `get(token, key, into)`: reads a key. Returns false if there is no such key.
 /// - `put(token, key, what)` and `erase(token, key)`: change a key. All changes since the last `commit()` are one
