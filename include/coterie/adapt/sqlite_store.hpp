@@ -11,6 +11,12 @@
 // while the process lives. A sync appends the changes to a list, which takes only a few pages. Later they move to their
 // sorted places in order, so that many share a page. Link with coterie::sqlite, or -lsqlite3.
 //
+// After a power failure, each unsynced batch is whole or absent. A sync shrinks the file once 1 MiB, plus 256 bytes per
+// recent change, is free. `open` leaves a rejected file unchanged, except that SQLite rolls back a leftover `-journal`.
+// Connections that ignore SQLite's usual locks, such as with `nolock=1` or `unix-dotfile`, cannot be kept out. After a
+// `fork`, only one process may use the store. The child may destroy its object, and the lock lasts until it exits or
+// calls `exec`.
+//
 // Source: O'Neil, Cheng, Gawlick and O'Neil, "The Log-Structured Merge-Tree", Acta Informatica 33, 1996.
 
 #include <sqlite3.h>

@@ -52,6 +52,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 struct replica_options {
     /// How long a deletion is remembered. A replica that has not been repaired within this time, while the others have
     /// deleted keys, refuses its store.
+    /// The store's label may lag by `grace` / 256. A longer `grace` on that node admits the store, with the deleted keys.
     std::chrono::nanoseconds grace = std::chrono::hours(240);
     /// The largest number of operations that wait for the store, and of answers that wait for a sync.
     std::size_t max_waiting = 65'536;
@@ -163,6 +164,7 @@ struct replica_status {
     std::uint64_t to_verify = 0;
     /// The number of the view that the store was last used with, if the replica was given an older one; otherwise 0. The
     /// replica refuses all requests until `set_ring` gives it that view or a later one.
+    /// An older view is accepted with the same settled ring, or with `is_restored`. Numbers from 2^24 on are not checked.
     std::uint64_t needs_ring = 0;
     /// The number of the last view for which it has reported `ready_for_change` since its start, or 0.
     std::uint64_t ready_for = 0;

@@ -48,6 +48,7 @@ struct ring_manager_options {
 };
 
 /// Agrees on the views of a ring with the other nodes. Its event is each view, once that is confirmed and durable.
+/// A node with a new disk votes only after it has asked enough others for their votes: both others in a ring of three.
 ///
 /// It is a protocol (core/protocol.hpp). Complexity: a node sends one message in each interval, and during a change one
 /// to each node. Thread safety: none.
@@ -72,6 +73,8 @@ public:
     /// Returns the latest view that is durable on this node.
     [[nodiscard]] const ring_view& view() const noexcept { return durable_view_; }
     /// Returns false while a node without records waits for others to tell whether the first view is still current.
+    /// That takes half of the first ring's nodes with their disks, or all its nodes and all contacts. Such a node takes a
+    /// later ring with its own name only from half of that ring, or when no contact is silent.
     [[nodiscard]] bool is_confirmed() const noexcept { return is_confirmed_; }
     /// Returns the id of the cluster, which is a hash of its first view.
     [[nodiscard]] std::uint64_t cluster() const noexcept { return cluster_; }

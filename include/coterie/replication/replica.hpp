@@ -16,6 +16,12 @@
 //
 // It also holds keys for nodes that are out of reach, and hands them over when these nodes answer again. It goes
 // through its keys, page by page, to forget old deletions and to hand over keys that belong elsewhere.
+// A deletion may therefore outlive `grace` by one pass, which takes at least 17 minutes per GiB by default.
+//
+// A store that was complete for this node's name, ring and secret serves reads at once after a restart. Any other store
+// recovers like a new disk, and so does one with blocked keys that may lack writes. Above 4,096 blocked keys, their whole
+// ranges wait. Copying and scans back off from 1 s to 64 s after a failure of the store, and blocked keys up to 17
+// minutes.
 
 #include <coterie/replication/basic_replica.hpp>                         // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_anti_entropy.hpp>  // IWYU pragma: export
