@@ -55,9 +55,13 @@ class backup_file_call;
 /// a completion token for the signature `void(call_result<Value, Cause>)`. Each call completes exactly once, and never within
 /// the function that begins it. Asio's terminal and partial cancellation end it with `call_errc::cancelled`. So do
 /// `asio::cancel_after` and `asio::cancel_at`, which must be the outermost adapter of the token.
+/// A result that is already on its way still arrives, unless it is a lock or a part of a backup.
+///
+/// After a handle has woken several threads, it waits up to 200 microseconds for their next calls, to write them together.
 ///
 /// A callback runs on its associated executor, or else on the host's strand. One without an executor that comes after the
 /// host has stopped runs on Asio's system executor, unless its caller is a thread of the host's io_context.
+/// An exception there is printed to stderr, and a process that exits does not wait for the callback.
 /// Thread safety: any thread may call and copy it. It may outlive the host and the io_context.
 template <hostable_protocol P>
 class asio_handle : public coterie::detail::calls_of<P, asio_handle<P>>::type {

@@ -94,6 +94,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// another thread breaks a precondition; use a `handle` there. Destroy the host on its strand or at such a time, but not
 /// within one of its own handlers. The destructor waits for a write that is under way. It completes the calls that have a
 /// timeout, and calls no other callback. After `stop`, io_context::run has nothing left to do for this host.
+/// A callback that runs in the destructor must not call the host, except through a handle.
 template <packet_seal Seal>
 class basic_asio_host final : public host {
 public:

@@ -46,6 +46,9 @@ struct etcd_options {
 /// was confirmed before. A lease lasts for whole seconds, and by default for at least two. Its renewal counts only
 /// once a majority has confirmed the leader. Locks exclude those of `etcdctl lock` and `etcdctl elect`.
 ///
+/// etcd may delay the first change of a new watch by 100 ms, so a lock that is held briefly may pass on that much later.
+/// Each new connection reads the TLS files again. TLS verifies the server's name, and sends it as SNI.
+///
 /// It has a thread, and another one with a connection for each request in flight and each stream of watches. With the
 /// default limits that is at most 34 threads and 33 connections, for any number of watches, and usually three. Unused
 /// connections are kept, at most 33. Host names add one thread, and one for each lookup in flight.

@@ -101,6 +101,9 @@ struct received {
 ///
 /// `Entropy` may be a reference: then many sessions share one source.
 ///
+/// Pass a datagram from an unknown address to a spare session. If that accepts it, bind the session to the address and make
+/// a new spare. Drop sessions that are not established within a few seconds.
+///
 /// No two packets may be sealed under one number. So a session cannot be copied. After a fork() only one of the two
 /// processes may use it. When a virtual machine is restored from a snapshot, end its sessions. Complexity: linear in
 /// the packet. Buffers grow in the first calls; after that, payloads allocate nothing. Thread safety: none.

@@ -9,6 +9,8 @@
 //   auto node = adapt::asio_host::open(io, {.name = "a", .cluster = "orders", .listen = "10.0.0.1:7101", .tls = *tls});
 //
 // The certificate of a node has the node's name as its common name or as a DNS name, so no node can speak as another.
+// A wildcard names no node, and the DNS name constraints of a CA also apply to the common name. A node's address is not
+// checked, so nodes can move or stand behind proxies. The dialed host name is sent as SNI.
 
 #include <openssl/ssl.h>
 #include <openssl/types.h>

@@ -38,6 +38,15 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// of a key that was removed and put again is that of the first time. A key with a lease can have no keys below it:
 /// `invalid`.
 ///
+/// A range read visits the nodes of erased keys too. Once a node has more than `max_keys` children, a client that erases
+/// there removes those older than `keep_erased`. A key on a node that is or was a parent gets the child `~%+`, because the
+/// server deletes a childless container; remove it with `deleteall`. That does not protect a node where the user cannot
+/// create children, or another program's container that was created with data and gets its first child later.
+///
+/// libzookeeper cannot leave a hung server, and does not set close-on-exec. The link does both for versions 3.6 to 3.9 only.
+/// A child process may inherit descriptors, but keeps no lock alive. Before 3.9.4, a link may try a hung server again if two
+/// handles reconnect at once.
+///
 /// Thread safety: any number of threads. It has one thread of its own, and libzookeeper has two. A session
 /// is closed on a further thread. Host names add one thread, and one for each lookup in flight.
 class zookeeper_link final : public store_link {

@@ -40,7 +40,7 @@ struct zookeeper_options {
     /// it is missing. Empty: the servers of client_options, which may have a chroot too.
     std::string servers{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
     /// "user:password", for ZooKeeper's scheme "digest". Only this user can then read and change the keys that the link
-    /// creates.
+    /// creates. Anyone may list and create nodes in /coterie/clients and in the parents of a chroot.
     std::string login{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
     /// How long a request waits for a server.
     std::chrono::nanoseconds patience = std::chrono::seconds(10);

@@ -28,7 +28,8 @@ struct client_options {
     std::size_t max_transactions = 8;  ///< transactions under way at the same time; others wait
     std::size_t max_waiting =
         100'000;  ///< requests without an answer; each watch and each wait for a lock has one
-    /// The beginning of the client's own keys. They show which of its transactions were done.
+    /// The beginning of the client's own keys. They show which of its transactions were done. If the store has no
+    /// space for such a key, the client sends the transaction once without it.
     std::string marks = "coterie/clients/";
 
     /// Returns the name of the first option that makes no sense and what was expected, or null.

@@ -90,7 +90,7 @@ enum class store_errc : std::uint8_t {
     no_answer,
     /// The store cannot have such a key, or the transaction changes a key twice. To do: correct the program.
     invalid,
-    /// The store does not take or give so much at once. To do: use smaller values or smaller ranges.
+    /// The store is full, or a request or response exceeds its limit. To do: use smaller values or ranges, or delete keys.
     too_large,
     /// The user has no right to do this. To do: change the rights in the store.
     denied,

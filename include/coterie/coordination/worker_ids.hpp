@@ -10,6 +10,8 @@
 //
 // A reservation never follows a large step of the wall clock, because all the time in between would count as used.
 // The holder outlasts a glitch. If the step stays, the holder loses the worker id and can claim one for the new time.
+// A step is large above `ahead` plus `max_clock_error`, and stays if it lasts for two extensions. A claim with a clock that
+// is far ahead blocks nobody: later holders use the times before it, and lose the worker id when they reach it.
 
 #include <algorithm>
 #include <charconv>
@@ -43,6 +45,7 @@ struct worker_options {
     /// A text that others can read: which process has the worker id.
     std::string value{};  // NOLINT(readability-redundant-member-init): or g++ warns without it
     /// The largest difference between two clocks. A worker id that was given back stays unused for this long.
+    /// That assumes that its holder's clock had no unnoticed glitch. Set this to `ahead` to assume nothing.
     std::chrono::nanoseconds max_clock_error = std::chrono::seconds(1);
     /// How far ahead the holder reserves time for ids. If it dies, its worker id stays unused for up to this long.
     std::chrono::nanoseconds ahead = std::chrono::seconds(30);

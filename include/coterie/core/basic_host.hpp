@@ -106,7 +106,7 @@ public:
     template <hostable_protocol P>
     [[nodiscard]] bool runs(std::string_view protocol_name) const;
 
-    /// Calls `f()` at a time, or soon after.
+    /// Calls `f()` at a time, or soon after. Timers with equal times fire in the order in which they were set.
     void at(steady_time when, callback<void()> f) { set_timer(when, std::move(f)); }
     /// Calls `f()` after a duration.
     void after(std::chrono::nanoseconds d, callback<void()> f) { set_timer(d, std::move(f)); }

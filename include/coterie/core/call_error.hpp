@@ -22,15 +22,16 @@ namespace coterie::inline COTERIE_DETAIL_ABI {
 enum class call_errc : std::uint8_t {
     /// The deadline has passed. To do: try again, unless the outcome is indeterminate and a repetition does harm.
     timed_out,
-    /// The caller has cancelled the call. To do: nothing.
+    /// The caller has cancelled the call. To do: check `is_indeterminate`, since a write may still take effect.
     cancelled,
-    /// This node has stopped, and completes no call any more. To do: see the reason, and ask another node.
+    /// This node has stopped, and refuses all calls. A write that had begun may still take effect. To do: see the reason, and
+    /// ask another node, unless the outcome is indeterminate and a repetition does harm.
     stopped,
     /// Too many calls are in flight. To do: try again later, with a backoff.
     overloaded,
     /// The protocol has refused the call, or could not complete it. To do: see the cause.
     failed,
-    /// The caller's own code has thrown, such as a query or a codec. To do: see the reason.
+    /// The caller's own code has thrown, such as a query or a codec. To do: see the reason, and `is_indeterminate`.
     exception,
 };
 

@@ -25,8 +25,8 @@ enum class host_errc : std::uint8_t {
     storage,
     /// The disk has no space to repair the files after a crash. To do: free some space and start again.
     disk_full,
-    /// A stored record or snapshot cannot be decoded. To do: start the version that wrote it, or start from
-    /// an empty disk.
+    /// A stored record or snapshot cannot be decoded. To do: start the version that wrote it, or replace the
+    /// node with one that has an empty disk.
     bad_record,
 };
 

@@ -28,7 +28,8 @@ struct host_traits {
     /// How many protocols of the same type the host ran before this one. Mix it into a seed that is made from `boot`, or
     /// all of them draw the same numbers.
     std::uint64_t instance = 0;
-    /// The most calls with a timeout that are in flight in one protocol. The host refuses further ones.
+    /// The most calls with a timeout that are in flight in one protocol. The host refuses further ones. A call that was
+    /// given up counts until the protocol has its response.
     std::size_t max_calls = 65'536;
     /// The name of the node. It is valid as long as the host.
     std::string_view node{};
@@ -44,8 +45,8 @@ struct host_traits {
 
 /// The stages of a graceful stop, in their order. All protocols of a host go through each of them together.
 enum class stop_stage : std::uint8_t {
-    finishing,     ///< new calls are refused, and those in flight finish
-    handing_over,  ///< leadership, and data that no peer has, go to other nodes
+    finishing,     ///< new calls are refused, and those in flight finish; until half of the limit
+    handing_over,  ///< leadership, and data that no peer has, go to other nodes; until three quarters
     departing,     ///< a node that leaves for good tells the cluster
 };
 

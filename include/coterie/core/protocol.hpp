@@ -17,6 +17,12 @@
 // You may call the protocol while a write is under way. When records are durable, in order, call `persisted(token of
 // the last one, now, out)`. Call `tick` no later than `next_deadline()`. Calls may come from any thread, but one at a
 // time.
+//
+// A host also calls these functions if a protocol has them, and those that core/host_traits.hpp describes:
+//   - `std::string storage_problem()`, after `replay`. A non-empty result fails `host::add` with `storage`.
+//   - `note_sender_version(newest)`, before each `receive`, with the newest version that the sender supports.
+//   - `bool may_stop_host() const`, a shorter form of `continue_stop`.
+// A protocol that wraps another must forward them, and `take_changed_members`.
 
 #include <concepts>
 #include <cstdint>

@@ -22,6 +22,10 @@
 //
 // If the value decides on its version, add `static std::uint8_t version_of(const T&)`. The value is then written and
 // sent in that version, whatever the peer speaks.
+// Return the oldest version that holds the whole value. An older program then rejects a value instead of losing a field.
+//
+// A node sends `oldest` until it hears from a peer. A peer drops a message in an unsupported version, and replies with its
+// own. A stream then reports `broken`. Raise `oldest` only when no node and no stored record or snapshot uses it.
 
 #include <concepts>
 #include <cstdint>
