@@ -295,11 +295,23 @@ int run(int argc, char** argv) {
     auto* const explain_command = examples::add_subcommand(
         app, "explain",
         {.summary = "Decodes ids into their format, timestamp and bit fields.",
-         .details = "One id is drawn bit by bit. Several ids, or those from standard input, get "
-                    "one line each.\n"
-                    "Standard input may be endless, but must have an id or a header in its first "
-                    "100000 lines. A line or a row may have up to 128 MiB, and a row up to 1000000 "
-                    "lines. UTF-16 is read as a whole, up to 512 MiB.",
+         .details =
+             "One id is drawn bit by bit. Several ids, or those from standard input, get "
+             "one line each. A TypeID without a prefix looks like a ULID, and needs --kind "
+             "typeid.\n"
+             "Standard input may have one id per line, a JSON array, JSON Lines, CSV, or a table "
+             "of psql or mysql. Quotes, UUID(...) and ObjectId(...) are stripped.\n"
+             "In a table or a JSON object, the ids are in the columns named like id, uuid or "
+             "order_id. A row without such a column is an error. Up to 20 lines of text above the "
+             "header are skipped as a title, with a warning. A line is no title if a word in it is "
+             "nearly an id, or if it is the first line and one word in lower case.\n"
+             "Under a pandas header without names, such as \",0\", the labelled columns are read, "
+             "and the index only if it looks like ids. Without a header, every cell is an id, and "
+             "any number is a valid Snowflake. A number that may be a label or an index causes a "
+             "warning. Name the column id to avoid this.\n"
+             "Standard input may be endless, but must have an id or a header in its first "
+             "100000 lines. A line or a row may have up to 128 MiB, and a row up to 1000000 "
+             "lines. UTF-16 is read as a whole, up to 512 MiB.",
          .example = "id explain 1541815603606036480 --kind twitter"});
     std::vector<std::string> texts;
     question q;
