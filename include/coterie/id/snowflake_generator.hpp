@@ -144,6 +144,8 @@ private:
 /// worker id is the same, if id_type::is_monotonic.
 /// On system_clock, coarse_clock and std::chrono::system_clock, the generators of one layout and worker id in a process
 /// share one sequence, whether they live together or one after another. On any other clock each has its own.
+/// Every generator applies its own policy, lease and mark. Ids that another one made ahead of the clock count as a
+/// regression, so a new generator does not clear clock_regressed.
 /// On those three clocks and without a mark, the first generator of a layout in a process blocks for one unit of time
 /// when it is constructed or adopts a lease. It does not if that takes longer than options.clock.max_wait.
 ///
