@@ -107,6 +107,22 @@ void add_staleness(CLI::App& app, staleness_request& q, int& status) {
         {.summary = "Simulates stale reads and latencies for N, R and W.",
          .details = "It estimates how soon after a write a read sees it, by the method of "
                     "probabilistically bounded staleness (PBS).\n"
+                    "A file of delays is a list of numbers or a table: delimited text, JSON Lines, "
+                    "a JSON array, or the output of psql, mysql, pandas or Excel. Nested JSON "
+                    "values are not read. The encoding may be UTF-8, UTF-16 or Windows-1252. Units "
+                    "may be in the header or in the cells, as in rtt_ms or 0.8 ms.\n"
+                    "The one column that looks like a delay is read. If the file is ambiguous, the "
+                    "error names the option to add. Check the first line of the output, which "
+                    "shows what was read: in a file of one column, an unknown word on the first "
+                    "line is taken as the header.\n"
+                    "A first row such as 0,1 may be the column labels of pandas. It is read as "
+                    "data, with a warning, until you pass --numeric-header. After an unnamed "
+                    "index, as in \",0,1\", it is the header. A number in --column is a position, "
+                    "so the label 1 is column 3 there.\n"
+                    "A row with a timeout, NaN, an empty cell, a negative number or a footer is an "
+                    "error, and a leading # skips a line. Replace a timeout with its duration "
+                    "instead of deleting it, or the tail will be too short. The counts of a "
+                    "histogram may add up to 10000000.\n"
                     "A file may have up to 512 MiB, and a line up to 128 MiB.",
          .example = "quorum staleness -n 3 -r 1 -w 1 --model ssd"});
     command->add_option("-n", q.sizes.n, "replication factor N, in replicas")
@@ -209,7 +225,8 @@ int run(int argc, char** argv) {
     examples::set_help_text(
         app,
         {.summary = "Checks and sizes read and write quorums for replicated data.",
-         .details = "It covers Dynamo-style N, R and W, and general quorum systems such as grids.",
+         .details = "It covers Dynamo-style N, R and W, and general quorum systems such as grids.\n"
+                    "The exit status is 2 for invalid input.",
          .example = "quorum check -n 5 -r 3 -w 3"});
     app.require_subcommand(1);
     int status = 0;
