@@ -302,6 +302,12 @@ int run(int argc, char** argv) {
               .details =
                   "The exit status is 0 if all histories are linearizable, and 3 if one is not. "
                   "Otherwise it is 4 if a verdict is unknown. An unreadable file gives status 2.\n"
+                  "Events are ordered by their index if each has a distinct one, and otherwise by "
+                  "line. Timestamps that contradict this order take precedence, so you can "
+                  "concatenate the logs of clients that share a clock.\n"
+                  "A field that may hold an outcome, an argument or a key is an error, unless you "
+                  "pass --ignore-field. Review the list of other skipped fields, because an "
+                  "outcome can have any name.\n"
                   "A file may have up to 512 MiB, and a line up to 128 MiB.\n"
                   "The example has a stale read, so it exits with status 3.",
               .example = "linearizable tests/data/histories/generated-register-stale.log"});

@@ -56,6 +56,8 @@ enum class failed_calls : std::uint8_t {
 ///
 /// M is one of the recorded models or key_value_model. Events of `:nemesis` are left out. Values may have the key in
 /// front, as in `[key value]`, if all have.
+/// A lock name that several processes use is a key too. A `drain` counts as concurrent dequeues, so the queue need not
+/// be empty afterwards. To start registers at another value than nil, set `model.each.at_first`.
 ///
 /// Errors: the first event that does not fit, with its line. Complexity: n log n, for n events.
 template <model M>

@@ -9,6 +9,20 @@
 //   INFO [2026-03-04 05:06:07,108] jepsen worker 3 - jepsen.util 3  :ok  :cas  [1 2]     jepsen.log, of any year
 //
 // What may matter to a verdict is read, or is an error. recorded.hpp gives the calls their meaning.
+//
+// The fields `process`, `type`, `f`, `value`, `key`, `error`, `index` and `time` are read. Another field is skipped,
+// unless it may hold an outcome, an argument or a key, as `result`, `status`, `delta` or `object` do. Such a field is an
+// error unless it agrees with its event. A field of any name is an error if only reads without a value have it, or if it
+// is false in an `ok` and no invocation has it. To skip such a field, name it in `ignored_fields`.
+//
+// A timestamp is the field `time` or the prefix of a log line: a number, ISO 8601, an HTTP date or a time of day. Times
+// of day may cross midnight if all lie between 18:00 and 06:00. In concatenated logs, a field such as `timestamp` or `ts`
+// can replace `time` if it holds times of day or Unix times. Any other field that looks like a clock and contradicts the
+// lines is an error. Rename it to `time` if all clients share that clock, and otherwise ignore it.
+//
+// If threads wrote one log with slightly reordered timestamps, indices decide. Without indices, both the lines and the
+// timestamps constrain the history. Timestamps that leave the order undetermined are an error: see `recorded_errc`.
+// That includes logs whose processes all start at 0, or all at 1. Ignore the field `time` if the lines are in order.
 
 #include <algorithm>
 #include <cstddef>
