@@ -8,8 +8,12 @@
 //
 // Each error enum has its own category, which has the name of the enum. The value of a code is that of the enumerator
 // plus one, because 0 means success. Codes with an obvious POSIX counterpart compare equal to that std::errc.
+// They are `no_space`, `disk_full`, `too_many_open`, `not_found`, `not_allowed`, `denied`, `in_use`, `io_error`,
+// `out_of_memory`, `no_memory`, `bad_option`, `invalid_option`, `out_of_range`, `unsupported_version` (`not_supported`),
+// `busy` and `overloaded` (`resource_unavailable_try_again`), `timeout`, `timed_out`, `deadline` and `cancelled`.
 //
 // This header only declares the error types, so it includes no module and needs no other library.
+// If the compiler reports a "specialization after instantiation", include this header before your own.
 
 #include <cstdint>
 #include <system_error>  // IWYU pragma: export

@@ -7,7 +7,7 @@
 //   fmt::print("{:>40}", coterie::id::ulid::parse(text).value());
 //
 // It works beside <fmt/ranges.h>, in any order. A type that is a range and has a text form is printed by its text form.
-// Needs fmt 9 or later.
+// Only g_set, or_set and findings then take the format specifications of a range. Needs fmt 9 or later.
 
 #include <string_view>
 

@@ -12,6 +12,13 @@
 // A CRDT is only written: its value without the metadata cannot be merged. The options of the retry module are
 // only read, and a missing key keeps its default. Reading throws adapt::json_error, which names the key, and then changes
 // nothing. Needs nlohmann-json 3.11 or later.
+//
+// An unset register is null, and a set is an array. A map is an object if its keys are strings, integers or ids, and
+// otherwise an array of pairs. A lamport_clock is a number.
+//
+// The C++ type of a policy selects the kind of backoff, jitter and window. proportional_jitter adds the key `jitter`,
+// from 0 to 1. A missing key takes its default even with `get_to`; in `throttled`, it takes the value from `backoff`.
+// unlimited_attempts is 4294967295.
 
 #include <utility>
 

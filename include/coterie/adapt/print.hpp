@@ -9,6 +9,7 @@
 //
 // adapt/fmt.hpp and adapt/format.hpp give the same texts to {fmt} and std::format. The texts are for people: a CRDT
 // shows its value without its metadata. Use the codecs (core/wire.hpp) to store or send a value.
+// A CRDT's elements can be numbers, strings, pairs, vectors or types with a text. Control characters are escaped.
 
 #include <ostream>
 #include <string>
