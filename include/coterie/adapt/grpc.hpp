@@ -6,6 +6,10 @@
 //   const grpc::Status status = adapt::with_retry(policy, adapt::grpc_call([&](grpc::ClientContext& context) {
 //       return stub->Greet(&context, request, &response);
 //   }));
+//
+// A call that is not idempotent needs `context.set_wait_for_ready(true)`, since gRPC does not tell whether a request was
+// sent. grpc_call takes CANCELLED as `ambiguous`, because a server that shuts down cancels calls. If you cancel a context
+// yourself, first stop the call's stop_token_sleeper.
 
 #include <chrono>
 #include <optional>

@@ -36,6 +36,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 /// Marks an exception that is a normal response, such as "not found": `retry_on<unavailable, permanent<not_found>>`.
 ///
 /// It has the class `permanent`, whatever `classify` says. So it is rethrown at once, and the gates count a success.
+/// The first matching type in the list wins, so list a derived class before its base.
 template <class Exception>
 struct permanent {};
 

@@ -10,6 +10,9 @@
 //
 // A cancelled attempt is never retried. After the deadline it is a timeout for the gates. Before the deadline it counts
 // only as a slow call of a breaker, and only if it took `slow_after`.
+//
+// A call_state cannot be moved. Give your request a member of type `decltype(gates.start(...))`, and initialise it with
+// that call.
 
 #include <chrono>
 #include <cstdint>

@@ -28,6 +28,7 @@ namespace detail {
 ///
 /// Complexity: one atomic addition for a call. For a retry, also a load for each of 20 counts. Threads that ask at
 /// the same time may all be refused where there was enough for one; they never get too much.
+/// A clock that steps back adds no retries.
 template <class Sharing>
 class basic_ratio_budget : public no_budget {
 public:

@@ -79,6 +79,8 @@ struct retry_policy {
     /// The delays after a `throttled` failure: the server has too much to do. They go on where `backoff` is, with a
     /// base and cap of their own. `backoff` applies until you set this, and while this is empty. For that, a
     /// backoff or jitter of your own must be trivially copyable and have `==`.
+    /// With a backoff of your own, a value that equals the first `backoff` counts as not set. Assigning a field the
+    /// value that it has does not count either, so assign a whole backoff.
     Backoff throttled = detail::inherit(backoff);
     /// The most attempts, the first one included, or `unlimited_attempts`.
     std::uint32_t max_attempts = 4;
@@ -92,6 +94,7 @@ struct retry_policy {
     /// Whether the backoff starts anew after a wait that the server asked for, as in gRPC.
     bool retry_after_resets = false;
     /// A retry comes at a random time after a wait that the server asked for, later by up to this part of the wait.
+    /// This jitter uses at most half of the time that is left before the deadline.
     double retry_after_spread = 0.2;
     /// The time for all attempts and waits. If the call also has a deadline, the earlier end applies.
     std::chrono::nanoseconds total_time = no_limit;
