@@ -12,6 +12,10 @@
 // in a cell that it shares with other keys, and a key without a bucket starts from the debt of its cell. A flood of
 // keys can therefore cause refusals for new keys. It does not affect protected keys: see keyed_rate_options.
 //
+// There are 8 * capacity cells of 8 bytes, which the constructor allocates. New keys suffer as a flood approaches
+// 8 * capacity * per_second keys a second, and recover within the time that fills a bucket. A flood that repeats its
+// keys also occupies the free protected buckets for `protect_for`.
+//
 // Source: the generic cell rate algorithm, ITU-T I.371; RFC 9110, section 10.2.3 (Retry-After).
 
 #include <chrono>
