@@ -113,7 +113,9 @@ struct idempotency_options {
 
 /// Says whether a call that has arrived must run, wait or be answered again.
 ///
-/// If the clock steps back, no lease gets shorter. It gets longer by about one lease at most, or by a second.
+/// If the clock steps back, no lease gets shorter. It gets longer by about one lease at most, or by a second. A lease
+/// from before the step runs only while one table keeps getting calls. Evicting a record from before the step makes new
+/// calls with `issued` expired, until the clock reaches that record's time.
 ///
 /// Complexity: amortised that of the store. Thread safety: none. Hold your lock for begin() and complete(), not while
 /// the call runs.
