@@ -10,6 +10,7 @@
 //
 // A name in a script stands for a place in the cluster. After `replace n2`, the node "n2-2" is in that place, and gets
 // the faults of n2. So a script keeps its meaning when shrinking removes an action.
+// A test that scales up has two more places than nodes, and `minority_down` counts places.
 
 #include <algorithm>
 #include <chrono>

@@ -14,6 +14,10 @@
 //   print(to_string(script));                                               // "at 6s     crash n3"
 //
 // fault_kind (sim/fault_kind.hpp) lists all faults with their texts.
+//
+// Times count from the start of the simulation, or from `play` in a test. Their units are ns, us, ms, s, min and h. Steps
+// and offsets of clocks can also be in d or y (365 days), up to 100 years. `calm` restarts nodes, corrects drifts,
+// offsets and resets, and restores links and disks. Steps stay, and so does the lag of a freeze.
 
 #include <coterie/sim/fault.hpp>               // IWYU pragma: export
 #include <coterie/sim/parse_fault_script.hpp>  // IWYU pragma: export

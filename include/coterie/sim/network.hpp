@@ -13,6 +13,7 @@
 // A world may have several networks, one for each type of message. They share its links and faults. A network of
 // streams works as TCP does: it sends lost messages again and keeps the order. Messages that a cut or a crash stops
 // return to their sender.
+// Corruption flips a bit in a message that is bytes or has a codec. A message that then fails to decode is dropped.
 //
 // Traces and diagrams show a label for each message: its text form (core/text.hpp), the result of a
 // `to_string(message)` beside its type, or a number or text itself. Another struct has the name of its type as label.

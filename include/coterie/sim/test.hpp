@@ -72,6 +72,10 @@ struct [[nodiscard]] test_result {
 ///
 /// It also checks that the failing seed, or else each of the first three, gives the same run twice. A run that hangs or
 /// crashes the process names its seed on stderr.
+/// On Windows, only a run that hangs does so.
+///
+/// The two runs compare messages that are bytes, types with a codec, or unpadded structs of integers. Of other messages
+/// they compare the `to_string`, or say on stderr that they cannot.
 template <std::invocable<trial&> Body>
 test_result test(const test_options& options, Body body);
 

@@ -14,8 +14,8 @@
 //   world.restart(server);                         // and a new one is made
 //
 // A program is a class with handlers, a coroutine (sim/task.hpp), or a protocol in its host (sim/host.hpp). The world
-// makes it at the start and at each restart. A crash destroys it, and so does the end of the world. Networks may be
-// gone by then, so destructors of programs must not send.
+// makes it at the start and at each restart. A crash destroys it, and so does the end of the world. Its destructor
+// may use its node, but must not send, because the networks may be gone by then.
 //
 // An exception that leaves a program crashes its node. It can come from a handler, a timer, a protocol in its host, or
 // a task that nobody awaits. A line on stderr names the node, the time and the seed. Then the exception reaches the
