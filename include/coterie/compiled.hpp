@@ -5,6 +5,10 @@
 // program, and make this the first include of exactly one source file. The CMake target coterie::compiled does both.
 //
 // Without that macro the library is header-only, and this header adds nothing to those that it includes.
+//
+// Interfaces, stored bytes and seeded runs are the same either way. With the macro, Raft's headers do not include those
+// of `quorum`. The adapters and the single header stay header-only; Asio has its own ASIO_SEPARATE_COMPILATION. The CMake
+// target has the settings that hold at the first find_package or FetchContent_MakeAvailable.
 
 #if defined(COTERIE_DETAIL_DEFINITIONS) && !COTERIE_DETAIL_DEFINITIONS
 #error "Include <coterie/compiled.hpp> before all other headers of coterie."

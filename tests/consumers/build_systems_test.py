@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSL-1.0
-"""Meson and Bazel build a program of the README, with the build files that docs/platforms.md shows."""
+"""Meson and Bazel build a program of the README, with the build files that docs/install.md shows."""
 
 import pathlib
 import shutil
@@ -14,7 +14,7 @@ sys.path.append(str(ROOT / "tools"))
 import snippets  # noqa: E402
 
 SNIPPET = next(snippet for snippet in snippets.read_page(ROOT / "README.md") if "or_set" in snippet.program.code)
-BLOCKS = [block[2] for block in snippets.FENCE.finditer((ROOT / "docs/platforms.md").read_text())]
+BLOCKS = [block[2] for block in snippets.FENCE.finditer((ROOT / "docs/install.md").read_text())]
 
 # Bazel 7 itself depends on these modules. Stubs replace them, so that the test needs no registry.
 BAZEL_MODULES = ("apple_support", "buildozer", "platforms", "protobuf", "rules_cc", "rules_java", "rules_license",
