@@ -22,7 +22,9 @@ struct anti_entropy_options {
     /// How many separate deltas are kept for peers; 1 counts as 2. Further ones are joined, and a peer that has been
     /// silent for 30 intervals then gets the whole state. As many early deltas are kept from each peer. Requires: > 0.
     std::size_t max_deltas = 1024;
-    /// A state or delta whose encoding is larger goes in parts of this size, one in each round trip. Requires: > 0.
+    /// A state or delta whose encoding is larger goes in parts of this size, one in each round trip. So does one that
+    /// nests too deeply for a message. Until a peer has shown that it reads parts, it gets up to 16 as one message.
+    /// Requires: > 0.
     std::size_t max_part_bytes = std::size_t{1} << 20;
     /// The largest encoded state that is accepted in parts. Requires: > 0.
     std::size_t max_state_bytes = std::size_t{1} << 30;

@@ -52,7 +52,7 @@ struct anti_entropy_status {
     std::uint64_t deltas_sent = 0;   ///< deltas that were sent, repetitions included
     /// whole states that were sent; it grows when peers join, restart or return
     std::uint64_t states_sent = 0;
-    std::uint64_t questions_sent = 0;        ///< questions to peers that did not answer
+    std::uint64_t questions_sent = 0;        ///< probes; more than deltas means message loss
     std::uint64_t refused_unknown_peer = 0;  ///< refused messages, for each anti_entropy_errc
     std::uint64_t refused_never_sent = 0;
     std::uint64_t refused_ends_too_early = 0;
@@ -60,6 +60,7 @@ struct anti_entropy_status {
     std::uint64_t parts_sent = 0;     ///< parts of large states and deltas, repetitions included
     std::uint64_t refused_parts = 0;  ///< for too_large and undecodable_parts
     /// peers that respond but take no delta, as when their type lacks a field that is set here
+    /// (large retransmissions to them back off to 256 intervals)
     std::uint64_t peers_refusing = 0;
     std::uint64_t refused_other_type = 0;  ///< messages of peers that have another type of value
 

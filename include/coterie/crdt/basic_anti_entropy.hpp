@@ -81,7 +81,7 @@ public:
     /// Calls `f(state)` to change the value, and sends all that f did to the peers, at the next tick, which is due now.
     ///
     /// f need not return anything. If it returns a State, that is merged. If it returns an error or throws, the value
-    /// is what it was before.
+    /// is what it was before. A value that nests too deeply to be sent is accepted, so check deep trees with `try_seal`.
     ///
     /// Errors: that of f; reused_dot; update_in_progress if it is called from f. Complexity: that of the change; for
     /// a type of your own, that of a copy and of `delta_since`.

@@ -12,6 +12,16 @@
 // `a <= b` says that b has all changes of a. For two states both `a <= b` and `b <= a` may be false.
 // `a.delta_since(b)` is the smallest state that brings b up to date with a.
 //
+// Keys, timestamps and sorted elements must be totally ordered, so a vector_clock does not compile there, even as a member.
+// A class with private members and a std::partial_ordering warns until it declares `static constexpr bool is_totally_ordered`.
+// A replica keeps any one of several values that your `==` finds equal, so equal states can then have different encodings.
+// Values with a NaN are equal if their encodings are. They sort before all others.
+//
+// If a copy throws, an update changes nothing, and a merge can be repeated. A type whose move may throw is kept on the heap.
+// There is no recovery from a lack of memory, or from an exception in a comparison, a hash or the copy of a replica's name.
+// An exception in a rollback ends the process. A rollback move-assigns a CRDT of your own. It copies elements only if the
+// callback has kept a copy of a key that it updated. Decoding, comparing or merging n hostile bytes takes O(n log n).
+//
 // For mathematicians: a value is a join-semilattice, and merge is its least upper bound.
 // Source: Shapiro, Preguiça, Baquero and Zawirski, "Conflict-Free Replicated Data Types", SSS 2011; Almeida, Shoker
 // and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529; Enes, Almeida, Baquero and Leitão, "Efficient

@@ -101,6 +101,8 @@ public:
     /// The delta has all that f did, and changes no other key. f need not return anything. If it returns an error or
     /// throws, the map does not change. If it returns a value, that is merged. f may read other keys of the map.
     /// If values are over dots, f must not read its own key in the map.
+    /// Moving from a container copies it, for the rollback. If that copy throws, the move yields an empty value, and
+    /// `update` throws after f has returned. An f that returns an `expected` with another error type does not compile.
     ///
     /// Errors: those of f; dots_exhausted; counter_overflow if a
     /// replica's share of a counter does not fit 64 bits; foreign_value or reused_dot if f merges, assigns or returns
@@ -158,6 +160,9 @@ public:
         return find_as<std::optional<Value>>(key);
     }
     /// Returns the same in a class derived from `std::optional<Value>`, which warns of `find(key)->increment(me)`.
+    ///
+    /// There is no warning for a const map, for `find_or_default(key).increment(me)`, for a `begin` without `->`, for a type
+    /// of your own, or for the fields of a struct.
     [[nodiscard]] auto find(const Key& key)
         requires detail::library_crdt<Value>
     {

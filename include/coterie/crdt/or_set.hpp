@@ -100,6 +100,7 @@ public:
     [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
     /// Returns an iterator to the first element. Each element comes once, and equal sets have the same order.
+    /// Moving the set invalidates its iterators and references.
     [[nodiscard]] const_iterator begin() const { return this->state_.store().begin(); }
     /// \copydoc begin
     [[nodiscard]] const_iterator end() const { return this->state_.store().end(); }
