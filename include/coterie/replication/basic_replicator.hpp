@@ -163,7 +163,8 @@ public:
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// See `host::wait_until_ready`. A node is ready once it has merged the state of each node that it knows of.
     ///
-    /// It does without a node that does not respond if another peer is ready.
+    /// It does without a node that does not respond if another peer is ready. Otherwise all nodes within 31 hops must respond.
+    /// A node that follows SWIM and finds no member catches up, and ends its claims, after a minute.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
     /// Returns whether all own updates are sent. On a node in memory, a peer must also have acknowledged them.
     [[nodiscard]] bool may_stop_host() const;

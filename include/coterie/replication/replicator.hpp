@@ -12,6 +12,15 @@
 // The replica id is new at each start, so it is safe after a crash, with a restored backup and with a copied directory.
 // crdt/fields.hpp makes one CRDT of several, and replication/follow_members.hpp takes the peers from SWIM.
 //
+// A writer sends each delta once to each peer. Peers relay it only to nodes that the writer does not reach, or that lack it after
+// `relay_delay`. Peers that meet or restart exchange summaries, and fetch what they lack from one peer at a time. A counter, a
+// register or a type of your own is sent whole if it differs.
+//
+// Each start that writes adds its id for ever: about 20 bytes in each field that it changes, and for each key in an or_map of
+// structs or bounded counters. Its count in an or_map of counters takes about 20 bytes, until it is handed off to a peer. That
+// peer adds it to its own count with its next update of the key. A handoff needs the default replica type, and leaves about 60
+// bytes, and 35 in a bounded counter. After a crash, or a stop while no peer runs, the counts stay as they are.
+//
 // Every node holds the whole value in memory, and reads may be stale. Use replication/clustered_map.hpp to spread keys
 // over nodes, and consensus/replicated.hpp for decisions that must be made once. See docs/replicator.md.
 

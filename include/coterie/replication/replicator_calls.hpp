@@ -30,7 +30,8 @@ public:
     ///
     /// The call completes once the update is durable here, and on as many replicas as the options ask for. If `change`
     /// returns an error or throws, nothing has changed. An update that times out is not undone, and its reason says how many
-    /// peers have it on disk and in memory.
+    /// peers have it on disk and in memory. With more replicas than exist, it waits for new peers until its timeout.
+    /// On a handle, or with `read_replicas`, an exception of `change` becomes the error `exception`.
     template <class Change, class Token>
     auto update(Change change, saturated_nanoseconds timeout, Token&& token) const {
         return update(std::move(change), update_options(), timeout, std::forward<Token>(token));
@@ -49,6 +50,7 @@ public:
         return read(std::move(query), 0, timeout, std::forward<Token>(token));
     }
     /// The same, once this replica has all that so many ready replicas had after the call began. It may be one of them.
+    /// Asking peers takes a round trip, rounded up to 10 ms.
     template <class Query, class Token>
     auto read(Query query, std::size_t replicas, saturated_nanoseconds timeout,
               Token&& token) const {
@@ -85,6 +87,8 @@ public:
     /// Takes the quota of a node that has crashed for good or has lost its disk, once all other nodes have responded.
     ///
     /// What that node has spent without telling any of them can then be spent again. A start that responds keeps its quota.
+    /// It waits until SWIM has given the node up, or it is removed as a peer. All other nodes must be peers of this one.
+    /// A timeout names the awaited node, and does not undo the claim. The name may be this node's own, for its earlier starts.
     /// Errors: failed, with a reason, if no start of that name is known and this node does not wait for one.
     template <class Token>
     auto reclaim_quota(std::string node, saturated_nanoseconds timeout, Token&& token) const {

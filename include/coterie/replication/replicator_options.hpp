@@ -27,7 +27,8 @@ struct replicator_options {
     /// Deprecated, and without effect. Requires: >= 0.
     std::chrono::nanoseconds catch_up_time = std::chrono::seconds(1);
     /// How long a writer has to bring its delta to all peers, before those that have it relay it. A stop waits as
-    /// long for each response of its heir. Requires: >= 0.
+    /// long for each response of its heir. Keep it above two round trips with their fsyncs, plus `exchange.interval`.
+    /// Requires: >= 0.
     std::chrono::nanoseconds relay_delay = std::chrono::seconds(1);
     /// A snapshot replaces the log when that has this many bytes, and as many as the last snapshot.
     std::size_t snapshot_after_bytes = std::size_t{1} << 20;
