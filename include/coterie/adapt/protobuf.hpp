@@ -6,8 +6,20 @@
 //
 //   crdt::lww_map<std::string, shop::Order> orders;
 //
-// A program's own `codec` or `==` for a message takes precedence. The bytes of a message may change with its schema or
-// with protobuf, so it does not compile as a key or a set element. See docs/serialization.md.
+// A program's own `codec` or `==` for a message takes precedence, and must be visible in every file that uses the message.
+// Keep a codec that has stored data. This `==` compares bytes. Unknown fields are kept, and required ones may be missing.
+// Put a std::variant of messages into a struct with `==`. A max_register or min_register needs your own `<=>`.
+// `max_memory` counts a full message only after parsing, and a lite one by its bytes, so bound untrusted input by `max_bytes`.
+//
+// The bytes of a message may change with its schema or with protobuf, so it does not compile as a key or a set element without
+// a canonical codec of your own. While schemas differ between nodes, anti-entropy repeats its repairs, `verify_replicas` can
+// report a difference, and a retried request can get `mismatch`. An mv_register of messages never reports `reused_dot`.
+//
+// A proto3 string with invalid UTF-8 does not decode. A Raft command, or a write to a map or a replicator, then fails and changes
+// nothing. With such a state or result in memory, a Raft node keeps its log and counts `unreadable_snapshots`. Such a result of
+// a `stored_machine` stops each node with `storage_failed`, and a corrected program continues from the log. A retry that finds
+// such a response in an `sqlite_idempotency_table` gets `unreadable_response`. A node cannot check a field that its schema lacks,
+// so call `DiscardUnknownFields()` on clients' messages. Otherwise newer nodes may have to declare that field as `bytes`.
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>

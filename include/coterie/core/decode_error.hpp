@@ -76,8 +76,9 @@ enum class wire_release : std::uint8_t {
 struct decode_limits {
     std::size_t max_bytes = 64 * 1024 * 1024;  ///< bytes of the whole input
     std::size_t max_elements = 1 << 24;  ///< elements of one column, or characters of one string
-    std::size_t max_depth = 64;          ///< values within values
+    std::size_t max_depth = 64;          ///< values within values; two for a tree's level
     /// Bytes that decoding holds at any time. Some values take a hundred times as much memory as their encoding.
+    /// Each allocation is checked against an upper bound, which can be a few times the final size.
     std::size_t max_memory = 256 * 1024 * 1024;
     /// The release that wrote the bytes. The decoder then accepts no old layout of another release.
     wire_release written_by = wire_release::unknown;

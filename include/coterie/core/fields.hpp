@@ -33,6 +33,7 @@
 ///
 /// Write it in a public section of the struct. The order of the names is the order on the wire.
 /// Requires: it names every data member once, and at most 127; each has a codec.
+/// A struct that also has a codec of its own is hashed by its encoding, unless it has a hash too.
 // clang-format off
 #define COTERIE_FIELDS(...)                                                                        \
     _Pragma("GCC diagnostic push")                                                                 \
