@@ -163,7 +163,8 @@ public:
     /// Adds a part. Requires: a snapshot was begun and has not failed.
     result<void> add_to_snapshot(std::span<const std::byte> part);
     /// Ends the snapshot. Returns when it is durable and has replaced the one before. Then removes all segments that
-    /// it covers. Requires: as add_to_snapshot.
+    /// it covers. A segment of an earlier process is cut down to its later records, if that halves it and their copy fits.
+    /// Requires: as add_to_snapshot.
     result<void> finish_snapshot();
 
 private:

@@ -23,10 +23,11 @@ enum class record_log_errc : std::uint8_t {
     files_failed,
     /// An earlier call failed. To do: reopen the log.
     unusable,
-    /// Bytes that were durable have changed. To do: restore a backup, or start from an empty disk and copy
-    /// from other nodes.
+    /// Bytes that were durable have changed. To do: empty the directory, and rebuild the node from its peers. Deleting only
+    /// the bad file, or restoring an older copy of the directory, can lose acknowledged writes.
     damaged,
-    /// Records are missing because a file was removed. To do: restore the file, or start from an empty disk.
+    /// Records are missing because a file was removed or truncated. To do: restore the newest version of the file, or
+    /// rebuild the node from its peers in an empty directory.
     missing,
     /// A later version of the library wrote the file. To do: use that version.
     unsupported_version,
