@@ -136,11 +136,11 @@ void add_elect(CLI::App& app, const common_arguments& common, tool& chosen) {
     CLI::App* const command = examples::add_subcommand(
         app, "elect",
         {.summary = "Joins a leader election, and runs a program while it leads.",
-         .details =
-             "The program follows --, and finds the term in COORDINATE_TOKEN, for use as a fencing "
-             "token. It is stopped before another candidate can lead, and started again in this "
-             "candidate's next term. The command ends when the program exits by itself.\n"
-             "The example uses the server from the example of coordinate --help.",
+         .details = "The program follows --, and finds the term in COORDINATE_TOKEN, for use as a "
+                    "fencing token. The election's name is in COORDINATE_ELECTION. The program is "
+                    "stopped before another candidate can lead, and started again in this "
+                    "candidate's next term. The command ends when the program exits by itself.\n"
+                    "The example uses the server from the example of coordinate --help.",
          .example =
              "coordinate elect jobs/leader --raft 127.0.0.1:7201 -- printenv COORDINATE_TOKEN"});
     const auto asked = std::make_shared<election_request>();

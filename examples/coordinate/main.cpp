@@ -83,9 +83,16 @@ int run(int argc, char** argv) {
         app,
         {.summary = "Gives shell scripts distributed locks, leader election, configuration and "
                     "unique worker ids.",
-         .details = "It keeps them in etcd, in ZooKeeper or in a Raft cluster of kv. One of "
-                    "--etcd, --zookeeper and --raft is required, or its environment variable. The "
-                    "example starts kv in the background, and prints the fencing token of a lock.",
+         .details =
+             "It keeps them in etcd, in ZooKeeper or in a Raft cluster of kv. One of --etcd, "
+             "--zookeeper and --raft is required, or its environment variable.\n"
+             "An etcd address without a scheme uses TLS if there is a CA or a client certificate. "
+             "TLS to kv needs --cacert, --cert and --key. Server certificates are always verified, "
+             "and a private key must have no passphrase.\n"
+             "A cluster key or a password is read only once. Its file must not be world-readable, "
+             "unless COTERIE_ALLOW_READABLE_SECRETS is 1. Other local users can read a password in "
+             "--user.\n"
+             "The example starts kv in the background, and prints the fencing token of a lock.",
          .example =
              "kv --name locks --engine raft --coordination 127.0.0.1:7201 &\n"
              "sleep 2\n"

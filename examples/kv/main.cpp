@@ -22,14 +22,23 @@ int run(int argc, char** argv) {
     examples::set_help_text(
         app,
         {.summary = "Runs a node of a replicated key-value store that speaks the Redis protocol.",
-         .details = "The dynamo engine uses leaderless replication with read and write quorums. "
-                    "The raft engine uses Raft consensus, and is linearizable. The subcommands "
-                    "operate a running cluster. SIGHUP makes a node reload its keys, password and "
-                    "certificates.\n"
-                    "The example starts three Raft nodes in the background; then try: redis-cli "
-                    "set colour red\n"
-                    "On three machines, use: --nodes "
-                    "a=10.0.0.1:7101,b=10.0.0.2:7101,c=10.0.0.3:7101 --key FILE",
+         .details =
+             "The dynamo engine uses leaderless replication with read and write quorums. The raft "
+             "engine uses Raft consensus, and is linearizable. The subcommands operate a running "
+             "cluster. SIGHUP makes a node reload its keys, password and certificates. It keeps "
+             "the old secret if a file is bad, and clients stay logged in.\n"
+             "Files with a key or a password may be UTF-8 or UTF-16. They must not be "
+             "world-readable, unless COTERIE_ALLOW_READABLE_SECRETS is 1.\n"
+             "A name has up to 64 letters, digits, dashes, underscores and dots. The only member "
+             "of a Raft cluster refuses a restart with other --nodes or with --join; give it a new "
+             "--store for that.\n"
+             "A node resolves its listen addresses once, prefers IPv4, and waits about a minute "
+             "for DNS. With a key or TLS and a host name in --nodes, it listens on all IPv4 "
+             "interfaces unless you set --listen.\n"
+             "The example starts three Raft nodes in the background; then try: redis-cli set "
+             "colour red\n"
+             "On three machines, use: --nodes a=10.0.0.1:7101,b=10.0.0.2:7101,c=10.0.0.3:7101 "
+             "--key FILE",
          .example = "kv --name a --nodes a,b,c --engine raft &\n"
                     "kv --name b --nodes a,b,c --engine raft &\n"
                     "kv --name c --nodes a,b,c --engine raft &"});

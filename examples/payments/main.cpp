@@ -145,11 +145,18 @@ int run(int argc, char** argv) {
     examples::set_help_text(
         app,
         {.summary = "Runs an HTTP service that uses idempotency keys to book each payment once.",
-         .details =
-             "A retry with the same Idempotency-Key header gets the stored response, also after a "
-             "crash of the server. The key may be in quotes. The payment is the body of the "
-             "request: a multipart form or a query string is refused.\n"
-             "The example leaves the server running in the background.",
+         .details = "A retry with the same Idempotency-Key header gets the stored response, also "
+                    "after a crash of the server.\n"
+                    "The key may be in quotes, as a string of RFC 8941 without parameters. Avoid % "
+                    "in keys, because older versions of cpp-httplib, such as 0.11, take a%41 and "
+                    "aA for one key.\n"
+                    "The payment is the body of POST /payments. A multipart form gets status 415. "
+                    "An empty body, a query string, and a missing, malformed or contradictory key "
+                    "get 400. A URL-encoded body above 8 KiB gets 413, so give a large payment "
+                    "another Content-Type.\n"
+                    "Back up and restore the folder as a whole. The server refuses a ledger "
+                    "without its calls.sqlite.\n"
+                    "The example leaves the server running in the background.",
          .example =
              "payments --folder payments.data --port 8080 &\n"
              "sleep 1\n"

@@ -195,7 +195,14 @@ void add_backup(CLI::App& app, tool& chosen) {
     CLI::App* const command = examples::add_subcommand(
         app, "backup",
         {.summary = "Saves a consistent snapshot of a running Raft cluster in a file.",
-         .details = "The example uses the cluster from the example of kv --help.",
+         .details =
+             "The file has the keys after one log entry, and the coordination store as of a moment "
+             "later. It is not encrypted, and only its owner may read it. Only a complete backup "
+             "replaces an older one. After kill -9 or a power loss, delete the leftover *.part.\n"
+             "The exit status is 0 if the file is complete and on disk. It is 1 if no member gave "
+             "a backup, the file could not be stored, or the command was interrupted. It is 2 if "
+             "the file cannot be created, or holds something other than a backup.\n"
+             "The example uses the cluster from the example of kv --help.",
          .example = "kv backup monday.backup"});
     command->add_option("file", a->file, "file to write the backup to")
         ->required()

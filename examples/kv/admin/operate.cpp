@@ -48,15 +48,20 @@ constexpr auto change_limit = 60s;  // for a change of the members that makes no
 constexpr examples::help_text status_help{
     .summary = "Shows the state of each node of a running cluster.",
     .details =
-        "The exit status is 1 if the cluster cannot serve. The example uses the cluster from the "
-        "example of kv --help.",
+        "The exit status is 1 if the cluster cannot serve. With raft, it then lacks a leader or a "
+        "majority with free disk space. With dynamo, more than N - R nodes are down, fewer than W "
+        "can store a write, or no node in --at can read.\n"
+        "The example uses the cluster from the example of kv --help.",
     .example = "kv status"};
 
 constexpr examples::help_text ready_help{
     .summary = "Checks that one node serves clients, for a readiness probe.",
     .details =
         "The exit status is 0 if the node has the cluster's data, reaches a quorum and can store "
-        "writes, and otherwise 1. The example uses the cluster from the example of kv --help.",
+        "writes, and otherwise 1. The node has 2 s to become ready. A dynamo node stays ready "
+        "while only some keys lack their quorum. After a change of the password file, the check "
+        "fails until the node gets SIGHUP.\n"
+        "The example uses the cluster from the example of kv --help.",
     .example = "kv ready --at 127.0.0.1:6380"};
 
 constexpr examples::help_text add_help{
@@ -72,7 +77,9 @@ constexpr examples::help_text remove_help{
     .summary = "Removes a member from a Raft cluster.",
     .details =
         "Stop the node afterwards, since a stopped member still counts towards the quorum. The "
-        "example uses the cluster from the example of kv --help.",
+        "removal is refused unless a majority of the remaining voters responds and has free disk "
+        "space.\n"
+        "The example uses the cluster from the example of kv --help.",
     .example = "kv members remove c"};
 
 constexpr examples::help_text transfer_help{
@@ -91,8 +98,13 @@ constexpr examples::help_text force_help{
 constexpr examples::help_text repair_help{
     .summary = "Runs anti-entropy repair on a cluster of the dynamo engine.",
     .details =
-        "It compares all replicas now, and copies what is missing. The example first starts two "
-        "dynamo nodes in the background.",
+        "It compares all replicas now, and copies what is missing. It succeeds when each node has "
+        "all keys that the others had at its start. The exit status is 1 if a node does not "
+        "respond, a key cannot be copied, or nothing progresses for 90 s.\n"
+        "A corrupt row is dropped and fetched from another replica. With --n 1 it is kept, and its "
+        "key returns errors. Rows held in memory, such as the latest 32 MiB of changes, are "
+        "checked only at the node's next start.\n"
+        "The example first starts two dynamo nodes in the background.",
     .example =
         "nodes=x=127.0.0.1:7111,y=127.0.0.1:7112\n"
         "kv --name x --nodes $nodes --clients 127.0.0.1:6391 &\n"
@@ -427,7 +439,9 @@ void add_members(CLI::App& app, tool& chosen) {
     CLI::App* const members = examples::add_subcommand(
         app, "members",
         {.summary = "Changes the members or the leader of a Raft cluster.",
-         .details = "The example uses the cluster from the example of kv --help.",
+         .details = "It finds the leader itself, and exits with status 1 after 60 s without "
+                    "progress. The change also applies to the coordination store.\n"
+                    "The example uses the cluster from the example of kv --help.",
          .example = "kv members transfer b"});
     members->callback([&chosen, members] {
         if (members->get_subcommands().empty())

@@ -121,7 +121,10 @@ void add_verify(CLI::App& app, tool& chosen) {
         app, "verify",
         {.summary = "Checks that all replicas of a Raft cluster have the same data.",
          .details = "The exit status is 0 if all members agree, 1 if some differ, and 3 if not all "
-                    "were compared. The example uses the cluster from the example of kv --help.",
+                    "were compared. A member has 10 s to respond.\n"
+                    "Each member hashes its keys, values, set members and deadlines at one log "
+                    "entry, in memory or on disk. The coordination store is not compared.\n"
+                    "The example uses the cluster from the example of kv --help.",
          .example = "kv verify"});
     add_cluster_arguments(*command, *cluster);
     command->callback(

@@ -362,7 +362,9 @@ void add_load(CLI::App& app, tool& chosen) {
     CLI::App* const command = examples::add_subcommand(
         app, "load",
         {.summary = "Generates load on a cluster, and measures throughput and latency.",
-         .details = "The example uses the cluster from the example of kv --help.",
+         .details = "Its keys start with \"load\". The row \"unknown\" counts the requests without "
+                    "a response.\n"
+                    "The example uses the cluster from the example of kv --help.",
          .example = "kv load --clients 8 --seconds 3"});
     const auto add = [&](const char* name, auto& value, const char* type, const char* what) {
         return command->add_option(name, value, what)->type_name(type);
