@@ -209,6 +209,7 @@ TEST_CASE("a store that does not fit its log is refused, and left as it is") {
     };
     CHECK(refusal(backup).contains("the state store ends at entry"));
     CHECK(refusal({}).contains("the state store ends at entry 0"));
+    CHECK(refusal({}).contains("or delete both and replace the node"));
     CHECK(refusal(c.disks[c.name(c.first)]).contains("belongs to another Raft log"));
     CHECK(refusal(newer).contains("a later program"));
     disk = own;

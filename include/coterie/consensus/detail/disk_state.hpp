@@ -280,13 +280,15 @@ std::string disk_state::problem(R& r) const {
     if (!store.failure().empty()) return store.failure();
     if (!header) return "a later program has written the state store; start that one";
     if (!r.raft_.check_version(header->members.version)) return version_gate::problem(r.raft_);
+    // An older backup of both would match too, but its node has forgotten votes and entries.
+    const std::string remedy =
+        "; put back the newest content of both, or delete both and replace the node";
     if (header->index > 0 && header->disk != r.raft_.disk_)
-        return "the state store belongs to another Raft log, or its log is missing; restore or "
-               "delete both together";
+        return "the state store belongs to another Raft log, or its log is missing" + remedy;
     if (header->index < r.raft_.applied())
         return "the state store ends at entry " + std::to_string(header->index) +
                ", and the Raft log begins after entry " + std::to_string(r.raft_.applied()) +
-               "; restore or delete both together";
+               remedy;
     return {};
 }
 
