@@ -14,7 +14,9 @@ import shutil
 import subprocess
 import sys
 
+import error_table
 import headers
+import module_pages
 from api_pages import Api
 from doxygen_input import for_doxygen
 from headers import ROOT
@@ -27,15 +29,6 @@ BUILD = ROOT / "build/docs"
 SOURCE = BUILD / "source"
 LANGUAGES = {".cpp": "cpp", ".hpp": "cpp", ".py": "python", ".json": "json", ".sh": "bash"}
 LARGEST_SHOWN_FILE = 100_000
-REFERENCE = """API reference
-=============
-
-Each public header has a page, which is generated from its declarations and comments. To find a name, search for it.
-``unspecified`` stands for a type or a value that is internal to the library.
-
-.. toctree::
-
-"""
 
 
 def write(path: pathlib.Path, text: str) -> None:
@@ -61,16 +54,14 @@ def read_api(folder: pathlib.Path) -> Api:
 
 
 def write_reference(api: Api) -> None:
-    """Writes a page for each header, one for each module, and their index."""
-    modules: dict[str, str] = {}
+    """Writes a page for each header, one for each module, the list of errors, and their index."""
     for header in public_headers():
         write(SOURCE / "reference" / f"{header}.rst", api.page(f"coterie/{header}"))
-        module = re.split(r"[/.]", header)[0].replace("coterie", "core").replace("version", "core")
-        summary = re.split(r"(?<=\.) |\n", api.essays[f"coterie/{header}"])[0]
-        modules[module] = modules.get(module, "") + f":doc:`{header}`\n   {summary}\n\n"
-    for module, listed in modules.items():
-        write(SOURCE / "reference" / f"{module}.rst", f"{module}\n{'=' * len(module)}\n\n{listed}")
-    write(SOURCE / "reference/index.rst", REFERENCE + "".join(f"   {module}\n" for module in sorted(modules)))
+    summaries = {header: re.split(r"(?<=\.) |\n", api.essays[f"coterie/{header}"])[0] for header in public_headers()}
+    for module in module_pages.ENTRY_HEADERS:
+        write(SOURCE / "reference" / f"{module}.rst", module_pages.page(module, summaries))
+    write(SOURCE / "reference/errors.md", error_table.page())
+    write(SOURCE / "reference/index.rst", module_pages.index())
 
 
 def page_of(file: pathlib.Path) -> pathlib.Path:
@@ -111,11 +102,12 @@ def for_site(page: pathlib.Path) -> str:
 
 
 def sidebar() -> str:
-    sections = {"Reference": ["reference/index"]}
+    sections = {}
     for section in (ROOT / "docs/README.md").read_text().split("\n## ")[1:]:
         caption, _, text = section.partition("\n")
         sections[caption] = [page_of((ROOT / "docs" / target).resolve()).relative_to(SOURCE).as_posix()
                              for target in LINK.findall(text)]
+    sections["Reference"].insert(0, "reference/index")
     return "".join(f"\n```{{toctree}}\n:hidden:\n:caption: {caption}\n\n" + "\n".join(pages) + "\n```\n"
                    for caption, pages in sections.items())
 

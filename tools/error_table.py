@@ -1,23 +1,24 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Writes the tables of docs/errors.md, between the lines `<!-- errors -->` and `<!-- end of errors -->`.
+"""Makes the API reference's list of errors. As a program, it checks that each error has a message and a remedy.
 
-They list each public enum that an `expected` returns as its error, or whose name ends in "errc", or that the first
-line names after "errors". The comment of each value gives the cause, and after "To do:" the remedy. The message is what
-describe() returns.
-
-Without --update it changes nothing, and fails if the tables are not what the headers say.
+The list has each public enum that an `expected` returns as its error, or whose name ends in "errc", or that is in
+OTHER_ERRORS. The comment of each value gives the cause, and after "To do:" the remedy. The message is what describe()
+returns.
 """
 
-import argparse
 import collections.abc
 import re
-import sys
 
 import headers
 
-PAGE = headers.ROOT / "docs/errors.md"
-TABLES = re.compile(r"^(<!-- errors(.*?) -->\n).*?^(?=<!-- end of errors -->$)", re.MULTILINE | re.DOTALL)
+OTHER_ERRORS = {"replication::outcome", "replication::refusal"}
+INTRODUCTION = """# Errors
+
+A call that can fail returns [`expected<T, E>`](../docs/core.md#error-handling), where `E` is one of these enums or a
+struct that holds one. `to_string(error)` returns the message. Each enum is in the namespace of its module, and those of
+`core` are in `coterie` itself.
+"""
 DETAILS = re.compile(r"^namespace detail \{.*?^\}  // namespace detail|^// --- details.*", re.MULTILINE | re.DOTALL)
 ENUM = re.compile(r"^enum class (\w+)[^{;]*\{\n(.*?)^\};", re.MULTILINE | re.DOTALL)
 VALUE = re.compile(r"((?:^ +/// .*\n)*)^ +(\w+)(?: = \w+)?,(?: +(///<.*\n(?: +///<.*\n)*))?", re.MULTILINE)
@@ -37,7 +38,7 @@ def rows_of(header: str, wanted: set[str]) -> collections.abc.Iterator[str]:
     module, text = header.partition("/")[0], (headers.LIBRARY / header).read_text()
     for enum, values in ENUM.findall(DETAILS.sub("", text)):
         if enum.endswith("errc") or enum in wanted or f"{module}::{enum}" in wanted:
-            name = f"[`{enum}`](../include/coterie/{header})"
+            name = f"[`{enum}`]({header}.rst)"
             for above, value, behind in VALUE.findall(values):
                 cause, _, remedy = " ".join(re.sub("///<?", "", above + behind).split()).partition(" To do: ")
                 if not remedy:
@@ -47,30 +48,17 @@ def rows_of(header: str, wanted: set[str]) -> collections.abc.Iterator[str]:
                 name = f"`{enum}`"
 
 
-def tables(more: list[str]) -> str:
+def page() -> str:
+    """The Markdown of the list, with links that start in the folder of the reference."""
     text = "".join((headers.LIBRARY / header).read_text() for header in headers.all_headers())
-    wanted = {*re.findall(r"\bexpected<[^;{]*?, (?:\w+::)*(\w+)>", text), *more}
+    wanted = {*re.findall(r"\bexpected<[^;{]*?, (?:\w+::)*(\w+)>", text), *OTHER_ERRORS}
     modules: dict[str, str] = collections.defaultdict(str)
     for header in headers.all_headers():
         if not headers.is_internal(header):
             modules[header.partition("/")[0]] += "".join(rows_of(header, wanted))
-    return "".join(f"\n## {module}\n\n| enum and value | message | cause | remedy |\n|---|---|---|---|\n{rows}"
-                   for module, rows in modules.items() if rows) + "\n"
-
-
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--update", action="store_true", help="write the tables")
-    updates = parser.parse_args().update
-    old = PAGE.read_text()
-    new = TABLES.sub(lambda match: match[1] + tables(match[2].split()), old)
-    if updates:
-        PAGE.write_text(new)
-    elif new != old:
-        print("docs/errors.md differs from the headers; run: ./dev generate")
-        return 1
-    return 0
+    head = "| enum and value | message | cause | remedy |\n|---|---|---|---|\n"
+    return INTRODUCTION + "".join(f"\n## {module}\n\n{head}{rows}" for module, rows in modules.items() if rows)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    page()

@@ -160,6 +160,17 @@ class Files(unittest.TestCase):
                  for name in re.findall(r"\b(?:detail::|detail/|impl/|COTERIE_DETAIL)\w*", page.text)]
         self.assertEqual(shown, [])
 
+    def test_the_page_of_a_module_lists_its_entry_headers_first(self):
+        text = self.pages[SITE / "reference/crdt.html"].text
+        self.assertLess(text.index("crdt/or_set.hpp"), text.index("crdt/anti_entropy_message.hpp"))
+
+    def test_each_public_header_is_listed_by_a_module(self):
+        listed = {link for path in SITE.glob("reference/*.html") if path.name != "errors.html"
+                  for link in self.pages[path].links}
+        unlisted = [header for header in headers.all_headers()
+                    if not headers.is_internal(header) and f"{header}.html" not in listed]
+        self.assertEqual(unlisted, [])
+
     def test_the_reference_has_each_public_name_that_clang_finds(self):
         inventory = zlib.decompress((SITE / "objects.inv").read_bytes().split(b"\n", 4)[4]).decode()
         documented = set(re.findall(r"^(?:coterie::)?(\S+) c(?:pp)?:", re.sub("<.*?>", "", inventory), re.MULTILINE))
@@ -233,7 +244,7 @@ class InChromium(unittest.TestCase):
     def test_search(self):
         self.emulate(1400)
         self.assertEqual({query: self.search(query)[0] for query in FIRST_RESULTS}, FIRST_RESULTS)
-        self.assertIn("docs/errors.html", self.search("the active encryption key cannot be removed")[:3])
+        self.assertIn("reference/errors.html", self.search("the active encryption key cannot be removed")[:3])
         self.assertEqual(self.errors(), [])
 
     def test_search_for_the_names_of_the_literature(self):
