@@ -101,6 +101,24 @@ class Packages(unittest.TestCase):
         self.assertEqual(sorted(os.listdir(self.folder / "headers")), ["include", "share"])
         self.assertEqual(sorted(os.listdir(self.folder / "tools")), ["bin", "share"])
 
+    def test_a_plain_install_names_no_missing_tool(self):
+        self.call("cmake", "-S", ROOT, "-B", "build")
+        prefix = self.folder / "prefix"
+        self.assertNotIn("Not built", self.call("cmake", "--install", "build", "--prefix", prefix))
+        self.check_found_in(prefix, f"-DCMAKE_PREFIX_PATH={prefix}", targets=("cxx20",))
+        asked_for_tools = self.call("cmake", "--install", "build", "--component", "tools", "--prefix", prefix)
+        self.assertIn("Not built, so not installed: coterie-quorum", asked_for_tools)
+
+    def test_the_cmake_lines_of_the_readme_keep_a_project_at_cxx20(self):
+        blocks = snippets.FENCE.finditer((ROOT / "README.md").read_text())
+        [cmake_lines] = [block[2] for block in blocks if block[1] == "cmake"]
+        self.copy_of_sources()
+        (self.folder / "CMakeLists.txt").write_text(cmake_lines)
+        (self.folder / "main.cpp").write_text(f"{SNIPPET.program.code}static_assert(__cplusplus == 202002L);\n")
+        self.call("cmake", "-S", ".", "-B", "built", "-G", "Ninja")
+        self.call("cmake", "--build", "built")
+        self.assertEqual(self.call("built/app"), SNIPPET.expected)
+
     @needs("git")
     def test_fetch_content_from_git(self):
         git = "git", "-C", self.copy_of_sources(), "-c", "user.name=test", "-c", "user.email=test@example.com"
