@@ -133,7 +133,7 @@ public:
     int drop_recent(std::uint64_t last);
     int commit() { return commit_.run(); }
     void roll_back();
-    /// Takes the unused pages out of the file, as a part of the transaction. A file that was made by the release ec43dc4
+    /// Takes the unused pages out of the file, as a part of the transaction. A file that was made by the release 0.1.1
     /// keeps them for later rows.
     int drop_free_pages() { return after_write(file_->run("PRAGMA incremental_vacuum")); }
     /// Copies the log into the file, and shrinks both. Requires: no transaction.

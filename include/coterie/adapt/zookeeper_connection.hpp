@@ -52,7 +52,7 @@ struct zookeeper_options {
     std::size_t max_request_bytes = 1'000'000;
     /// With curator or kazoo, that library's locks in the same folder wait for ours. Ours always wait for theirs.
     zookeeper_locks locks = zookeeper_locks::own;
-    /// Whether new keys such as "max size" and "/app/x" get the nodes that zkCli would make. Clients of release ec43dc4
+    /// Whether new keys such as "max size" and "/app/x" get the nodes that zkCli would make. Clients of release 0.1.1
     /// do not find those.
     bool natural_names = false;
     /// How long the node of an erased key stays at least. It must exceed the session timeout plus the patience of every

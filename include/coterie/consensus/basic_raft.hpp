@@ -103,7 +103,7 @@ public:
     }
     /// Returns whether this node is silent until it is asked for something. See `hibernate_after`.
     [[nodiscard]] bool is_hibernating() const noexcept { return is_hibernating_; }
-    /// Returns the id that the cluster has drawn at its founding; 0 if this node knows none yet. A cluster that ec43dc4
+    /// Returns the id that the cluster has drawn at its founding; 0 if this node knows none yet. A cluster that 0.1.1
     /// has founded draws one once all of its members run a later version.
     [[nodiscard]] std::uint64_t cluster_id() const noexcept { return cluster_id_; }
     /// Returns whether this node has learned that it was removed. It then starts no election, and refuses calls with

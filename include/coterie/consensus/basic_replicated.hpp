@@ -75,7 +75,7 @@ concept applies_commands =
 /// the same bytes and keeps nothing.
 ///
 /// For rolling upgrades it may have `static constexpr std::uint32_t machine_version`, and with it `static std::uint32_t
-/// required_version(const command&)`. Unless it has both, all versions are 0. See docs/rolling-upgrades.md.
+/// required_version(const command&)`. Unless it has both, all versions are 0. See docs/raft-operations.md.
 template <class M>
 concept state_machine = std::copyable<M> && encodable<M> && detail::applies_commands<M>;
 

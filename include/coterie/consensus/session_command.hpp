@@ -21,7 +21,7 @@ struct session_command {
     /// as its own. An even number lets time pass, and is twice the session timeout in nanoseconds.
     std::uint64_t sequence = 0;
     /// The client has the answers to all commands up to this one. Without a client it is the limit of sessions where one
-    /// begins, and else the time in nanoseconds. ec43dc4 wrote 0 for both limits, and each node took its own.
+    /// begins, and else the time in nanoseconds. 0.1.1 wrote 0 for both limits, and each node took its own.
     std::uint64_t acknowledged = 0;
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
     Command command{};

@@ -51,7 +51,7 @@ enum class verify_errc : std::uint8_t {
     busy,
     /// This node has stopped. To do: see `storage_problem()`, and ask another node.
     node_stopped,
-    /// The cluster has no id yet, so a member may run ec43dc4. To do: start and upgrade all members.
+    /// The cluster has no id yet, so a member may run 0.1.1. To do: start and upgrade all members.
     no_cluster_id,
     /// No finished comparison has this number. To do: take the result once, within a minute of its event.
     unknown_request,

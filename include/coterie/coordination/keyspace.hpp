@@ -92,7 +92,7 @@ public:
     }
 
     /// Returns a request that replaces the limits. Keys and leases above the new limits stay. Servers refuse it from
-    /// clients. It is a transaction on the empty key, so ec43dc4 reads it and changes nothing.
+    /// clients. It is a transaction on the empty key, so 0.1.1 reads it and changes nothing.
     [[nodiscard]] static request set_limits(keyspace_limits limits);
     /// Returns whether a request is one of `set_limits`.
     [[nodiscard]] static bool sets_limits(const request& q) {

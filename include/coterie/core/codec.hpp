@@ -149,13 +149,13 @@ constexpr void encode_element(writer& w, const T& x) {
     if (w.size() == begin) w.boolean(false);
 }
 
-/// Reads the zero after an element that has no bytes. 6e15778 wrote none. Returns: r.ok().
+/// Reads the zero after an element that has no bytes. 0.1.0 wrote none. Returns: r.ok().
 constexpr bool decode_no_bytes(reader& r) {
     if (!is_named_6e15778(r) && r.boolean()) (void)r.fail(decode_errc::invalid_value);
     return r.ok();
 }
 
-/// Reads the count of a column. In bytes of 6e15778 it may exceed what follows, since elements may have no bytes.
+/// Reads the count of a column. In bytes of 0.1.0 it may exceed what follows, since elements may have no bytes.
 constexpr std::size_t decode_count(reader& r) {
     if (!is_named_6e15778(r)) return r.count();
     const std::uint64_t number = r.varint();

@@ -68,8 +68,8 @@ struct decode_error {
 /// A decoder tries both layouts, unless the caller names the release. Bytes of later releases name their layout.
 enum class wire_release : std::uint8_t {
     unknown,         ///< the decoder finds the layout
-    commit_6e15778,  ///< the first release
-    commit_ec43dc4,  ///< the second release
+    commit_6e15778,  ///< 0.1.0
+    commit_ec43dc4,  ///< 0.1.1
 };
 
 /// The limits of a decoder. The defaults suit a message between peers.
@@ -85,7 +85,7 @@ struct decode_limits {
 
     /// Returns the limits for bytes that a release stored: its name, and the defaults that it had.
     ///
-    /// 6e15778 had no limit of memory, so use its limits only for bytes that you trust.
+    /// 0.1.0 had no limit of memory, so use its limits only for bytes that you trust.
     [[nodiscard]] static constexpr decode_limits of(wire_release release) noexcept {
         decode_limits limits{.written_by = release};
         if (release == wire_release::commit_6e15778) limits.max_memory = ~std::size_t{0};

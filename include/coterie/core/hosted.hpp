@@ -119,7 +119,7 @@ private:
     std::optional<record_log_error> problem_;  // why the last write has failed
 };
 
-/// What this node wrote itself is not held to limits. 6e15778 had no host, so an old layout is that of ec43dc4.
+/// What this node wrote itself is not held to limits. 0.1.0 had no host, so an old layout is that of 0.1.1.
 inline constexpr decode_limits own_limits = [] {
     decode_limits limits = stored_limits();
     limits.written_by = wire_release::commit_ec43dc4;

@@ -61,7 +61,7 @@ struct outgoing_event {
     Event event;
     persist_token after = 0;  ///< what must be durable before the application hears of it
 
-    /// Returns the event, for drivers that were written for 6e15778.
+    /// Returns the event, for drivers that were written for 0.1.0.
     operator const Event&() const noexcept { return event; }  // NOLINT(google-explicit-constructor)
 
     friend bool operator==(const outgoing_event&, const outgoing_event&) = default;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Deprecated names, for programs that were written for ec43dc4. The parameter `Mistakes` has no effect. The mutants of
+// Deprecated names, for programs that were written for 0.1.1. The parameter `Mistakes` has no effect. The mutants of
 // leaderless replication are patches in tests/replication/mutants.txt.
 
 #include <cstdint>

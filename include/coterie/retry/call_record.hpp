@@ -18,7 +18,7 @@ template <class Result>
 struct call_record {
     std::uint64_t fingerprint = 0;
     std::uint64_t token = 0;
-    /// The time when the call was claimed, renewed or done. It is `steady_time::min()` in a record of 6e15778, which
+    /// The time when the call was claimed, renewed or done. It is `steady_time::min()` in a record of 0.1.0, which
     /// did not store that time.
     steady_time since = steady_time::min();
     /// The end of the lease. If the call is over: the time until which it is remembered. Both are times of the table.

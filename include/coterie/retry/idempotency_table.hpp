@@ -143,14 +143,14 @@ public:
     /// Makes a table of a store that may have records already.
     ///
     /// The options may differ from the earlier ones. If there are more than `capacity` records, the first call
-    /// forgets the oldest. If there are records and the ledger has no token, as in a store of 6e15778, tokens go on
+    /// forgets the oldest. If there are records and the ledger has no token, as in a store of 0.1.0, tokens go on
     /// 2^48 above those of the oldest records.
     idempotency_table(const idempotency_options& o, Store store)
         requires ledger_store<Store>
         : idempotency_table(o, std::move(store), 0) {
         if (ledger_.last_token == 0) skip_unknown_tokens();
     }
-    /// Makes a table of a store that has records but no ledger, as those of 6e15778 have.
+    /// Makes a table of a store that has records but no ledger, as those of 0.1.0 have.
     ///
     /// `last_token` is the largest token that was ever given. Unless the store keeps the ledger from now on, a call
     /// that was forgotten before a restart may run again after it.

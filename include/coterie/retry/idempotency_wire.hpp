@@ -21,7 +21,7 @@
 /// Encodes a call_record.
 ///
 /// The bytes are the version 1, the fingerprint, the token, two times in nanoseconds, the result, and whether the call
-/// was given up. Version 0 has two layouts: ec43dc4 wrote the same fields, and 6e15778 wrote neither the first time nor
+/// was given up. Version 0 has two layouts: 0.1.1 wrote the same fields, and 0.1.0 wrote neither the first time nor
 /// the last field. Bytes that are valid in both are read so that a finished call does not run again, unless
 /// `decode_limits::written_by` names the release.
 template <coterie::encodable Result>

@@ -24,7 +24,7 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::sim {
 
-/// The name that 6e15778 gave trace::node_id.
+/// The name that 0.1.0 gave trace::node_id.
 using trace::node_id;  // NOLINT(misc-unused-using-decls)
 
 /// The behaviour of a link: delay, loss, duplicates, corruption, bandwidth.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Runs one protocol on a simulated node, as the template sim::host<P> of 6e15778 did. It remains for programs of that
+// Runs one protocol on a simulated node, as the template sim::host<P> of 0.1.0 did. It remains for programs of that
 // release; new ones use sim::host (sim/host.hpp), which also runs on real sockets.
 //
 // Records are synced before any message beside them leaves, and until then the protocol is not called. A message that

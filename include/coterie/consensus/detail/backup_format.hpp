@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The bytes of a backup: a head, the frames of detail/row_stream.hpp, and a checksum of all. See docs/protocol-formats.md.
+// The bytes of a backup: a head, the frames of detail/row_stream.hpp, and a checksum of all. See docs/formats.md.
 //
 // The checksum of a frame finds damage before its rows are used. The last one also finds frames that are missing or swapped.
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The versions of a state machine, and the calls that report and raise them. See docs/rolling-upgrades.md.
+// The versions of a state machine, and the calls that report and raise them. See docs/raft-operations.md.
 //
 // The cluster's version is a part of its `configuration`. So it reaches each log and snapshot, and a raise never overlaps
 // a change of the members. A node stores no configuration above its own version, and hence no command that it does not know.

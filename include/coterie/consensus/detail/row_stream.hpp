@@ -7,7 +7,7 @@
 // has passed joins the stream, and the scan finds the others by itself. So when the scan ends, the stream describes the
 // state at that moment exactly. Neither a frozen checkpoint nor the log of the whole transfer has to be kept.
 //
-// The stream is a sequence of frames: see docs/protocol-formats.md.
+// The stream is a sequence of frames: see docs/formats.md.
 
 #include <algorithm>
 #include <cstddef>

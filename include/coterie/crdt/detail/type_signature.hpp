@@ -6,7 +6,7 @@
 // std::uint32_t still opens as a std::uint64_t.
 //
 // A signature is a tree in prefix order. A node is a tag, and for some tags a number. The tag of a CRDT is its
-// wire_type, and its children are its template arguments. See docs/wire-format.md.
+// wire_type, and its children are its template arguments. See docs/formats.md.
 
 #include <array>
 #include <concepts>

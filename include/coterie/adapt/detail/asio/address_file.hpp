@@ -3,7 +3,7 @@
 
 // The file `.addresses` in the directory of a host: where the members were when the node last ran. With it, a node that
 // restarts finds the members that its options do not name, also if its seeds are dead. The layout is in
-// docs/protocol-formats.md.
+// docs/formats.md.
 //
 // A directory that starts with other options may be a restored backup, and its addresses then lead to the cluster that
 // was copied. So the file records the options with which it was written, and counts only for them.

@@ -3,7 +3,7 @@
 
 // The messages by which hosts ask each other for the addresses of nodes. They have the header of a protocol's message,
 // with the empty name, which no protocol can have. So an earlier release drops them and keeps its connection. The layout
-// is in docs/protocol-formats.md.
+// is in docs/formats.md.
 
 #include <cstddef>
 #include <cstdint>

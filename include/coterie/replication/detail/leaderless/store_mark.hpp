@@ -3,7 +3,7 @@
 
 // The one number that a store keeps for its replica: the view that it was last used with, and whether it is complete
 // for the settled ring of that view. The number of a view has a default, so it does not say which keys a store has.
-// The mark therefore also has a hash of the node and the ranges. docs/protocol-formats.md has the layout.
+// The mark therefore also has a hash of the node and the ranges. docs/formats.md has the layout.
 
 #include <algorithm>
 #include <cstdint>
