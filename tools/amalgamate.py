@@ -44,8 +44,8 @@ ABOUT = """\
 // coterie {version}: the headers in one file, for Compiler Explorer and quick trials.
 // {command} makes this file from include/coterie. Do not edit it.
 //
-// It holds what <coterie/coterie.hpp> holds, and adapt/print.hpp and adapt/retry_on.hpp unless
-// COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another room:
+// It holds what <coterie/coterie.hpp> holds, and print.hpp, with_retry.hpp and retry_on.hpp of adapt/ unless
+// COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another module:
 {macros}
 //     #define COTERIE_WITH_SIM_TEST
 //

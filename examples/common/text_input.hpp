@@ -16,7 +16,7 @@ struct text_error : std::runtime_error {
 };
 
 // The limits on input refuse a wrong file or an endless stream before it fills the memory. The --help of the tools and
-// docs/examples.md state them.
+// docs/tools.md state them.
 
 /// The most bytes of a text that is read as a whole. Parsing it takes about ten times as much memory.
 inline constexpr std::size_t most_text_bytes = std::size_t{512} << 20;

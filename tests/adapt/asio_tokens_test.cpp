@@ -45,7 +45,7 @@ struct note_in {
     void operator()(const submitted& result) const { came->push_back(text_of_call(result)); }
 };
 
-/// Checks that a callback behaves as docs/calls.md says, if `wrap` makes the token of it.
+/// Checks that a callback behaves as docs/hosts.md says, if `wrap` makes the token of it.
 void check_callback(const auto& wrap) {
     handled_node n(true);
     handle_texts came;

@@ -36,7 +36,7 @@ tree nodes_below(test::zookeeper_nodes& nodes, const std::string& folder) {
     return all;
 }
 
-/// Returns the nodes that docs/protocol-formats.md specifies for the keys of the sample.
+/// Returns the nodes that docs/formats.md specifies for the keys of the sample.
 tree specified_nodes() {
     const std::string no_data = "(null)";
     return {

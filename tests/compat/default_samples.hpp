@@ -75,7 +75,7 @@ struct placed_by_encoding {
     static std::uint64_t token_of(const auto& key) { return crc32c(encode(key)); }
 };
 
-/// The bytes that docs/wire-format.md specifies for one kind of struct.
+/// The bytes that docs/formats.md specifies for one kind of struct.
 struct job_bytes {
     const char* all_defaults;
     const char* number_7;

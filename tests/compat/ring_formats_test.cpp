@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-// The formats of ring views, written out from docs/protocol-formats.md.
+// The formats of ring views, written out from docs/formats.md.
 
 #include <cstdint>
 #include <string>

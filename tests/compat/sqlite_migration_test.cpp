@@ -80,7 +80,7 @@ struct old_state : folder_copy {
     }
     [[nodiscard]] std::filesystem::path file() const { return path() / "state-1.sqlite"; }
 
-    // docs/protocol-formats.md defines it.
+    // docs/formats.md defines it.
     static std::string checksum_in_hex(std::string_view key, std::string_view value) {
         const std::uint32_t of_key = coterie::crc32c(std::as_bytes(std::span(key)));
         std::uint32_t sum = coterie::crc32c(std::as_bytes(std::span(value)),

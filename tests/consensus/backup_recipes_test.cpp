@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The recipes of docs/backup.md, step by step and under writes. backup_test.cpp and verify_test.cpp have those that
+// The backups of docs/raft-operations.md, step by step and under writes. backup_test.cpp and verify_test.cpp have those that
 // differ for a state on disk.
 
 #include <chrono>

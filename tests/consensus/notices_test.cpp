@@ -190,7 +190,7 @@ TEST_CASE("concurrent changes are appended once, though messages are lost, repea
     }
 }
 
-// The bytes follow from docs/protocol-formats.md.
+// The bytes follow from docs/formats.md.
 TEST_CASE("version 3 has the documented bytes, and only what needs it has that version") {
     const consensus::configuration members{.voters = {"a"}, .version = 5};
     const std::string members_hex = "0101610000000002050000000000";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// A `replicated` set of numbers on simulated hosts, for the recipes of docs/raft-operations.md and docs/backup.md.
+// A `replicated` set of numbers on simulated hosts, for the recipes of docs/raft-operations.md.
 
 #include <algorithm>
 #include <chrono>

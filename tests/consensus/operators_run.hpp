@@ -2,7 +2,7 @@
 #pragma once
 
 // One seed of a `replicated` ledger on simulated hosts, under the drawn actions of an operator who follows
-// docs/raft-operations.md and docs/backup.md. The oracle is the list of acknowledged commands, by their position.
+// docs/raft-operations.md. The oracle is the list of acknowledged commands, by their position.
 //
 //   raft_operators::tally counts;
 //   CHECK(raft_operators::first_failure(raft_operators::trouble::only_stops, 1, 10, counts).empty());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The steps of docs/rolling-upgrades.md under load, with two programs of which the old one cannot decode the new command.
+// The steps of docs/raft-operations.md under load, with two programs of which the old one cannot decode the new command.
 
 #include <chrono>
 #include <cstddef>
@@ -209,7 +209,7 @@ TEST_CASE("a backup and forced members keep the version") {
     };
     back_up();
     CHECK(consensus::check_backup<old_counter>(source()).has_value());
-    // By docs/protocol-formats.md, the version follows the magic bytes.
+    // By docs/formats.md, the version follows the magic bytes.
     CHECK(file[8] == std::byte{1});
     REQUIRE(c.raise("a").empty());
     back_up();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// Two releases of one service, as in docs/rolling-upgrades.md. The old one decodes neither a label nor a state that has one.
+// Two releases of one service, as in docs/raft-operations.md. The old one decodes neither a label nor a state that has one.
 
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// COTERIE_FIELDS and the codecs of core/fields.hpp. The expected bytes follow from docs/wire-format.md, and never change.
+// COTERIE_FIELDS and the codecs of core/fields.hpp. The expected bytes follow from docs/formats.md, and never change.
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/crc32c.hpp>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 
 // Whether the bytes of a struct open depends neither on the compiler nor on how the struct is declared.
-// The expected bytes follow from docs/wire-format.md.
+// The expected bytes follow from docs/formats.md.
 
 #include <compare>  // IWYU pragma: keep
 #include <cstddef>

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSL-1.0
-"""What docs/containers.md promises: signals, secrets, the readiness check, and a start before DNS is ready."""
+"""What docs/kv-operations.md promises: signals, secrets, the readiness check, and a start before DNS is ready."""
 
 import os
 import signal

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSL-1.0
-"""The steps of docs/rolling-upgrades.md on three processes of versioned_node.cpp, while a client of each one adds."""
+"""The steps of docs/raft-operations.md on three processes of versioned_node.cpp, while a client of each one adds."""
 
 import concurrent.futures
 import subprocess

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// `clustered_map` on simulated hosts. The cases named "recipe" follow docs/clustered-map.md step by step.
+// `clustered_map` on simulated hosts. The cases named "recipe" follow docs/replication-operations.md step by step.
 
 #include <chrono>
 #include <cstdint>

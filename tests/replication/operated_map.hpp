@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// A clustered map under the actions of an operator, who follows docs/clustered-map.md.
+// A clustered map under the actions of an operator, who follows docs/replication-operations.md.
 //
 // Each operation writes a new key with default options, and reads an earlier one. No read may miss an acknowledged write.
 // In each fourth seed the cluster has moved away from its first ring, whose nodes return with empty disks.

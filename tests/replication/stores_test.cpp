@@ -94,7 +94,7 @@ TEST_CASE("a logged store does what stores do", "[stores]") {
 TEST_CASE("a logged store reads the label of its format, and refuses a later one", "[stores]") {
     using store = replication::logged_store<std::string, text_value, sim::disk>;
     const auto open_with_label = [](std::uint8_t version) -> const char* {
-        // The record is laid out as docs/protocol-formats.md says.
+        // The record is laid out as docs/formats.md says.
         std::vector<std::byte> record{std::byte{0x80}, std::byte{0}, std::byte{version}};
         writer w(record);
         w.fixed(std::uint64_t{1});

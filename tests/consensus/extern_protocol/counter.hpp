@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// A protocol that is instantiated in one file, as docs/compile-time.md shows.
+// A protocol that is instantiated in one file, as docs/install.md shows.
 
 #include <coterie/consensus/replicated.hpp>
 #include <coterie/core/fields.hpp>

@@ -41,7 +41,7 @@ check.assertTrue(pipeline.execute() == [True, value] * 200)
 check.assertEqual(set(client.scan_iter(count=1)), {b"colour", b"fruit", b"n", b"large"})
 check.assertEqual(list(client.scan_iter(match="*r*", _type="set")), [b"fruit"])
 
-# The limits that docs/kv-commands.md names.
+# The limits that docs/kv.md names.
 lock = client.lock("lock", timeout=1000)
 if engine == "raft":
     check.assertTrue(lock.acquire())

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The keys of the engine `raft` as rows of a state store: see docs/protocol-formats.md.
+// The keys of the engine `raft` as rows of a state store: see docs/formats.md.
 //
 // No command does work in proportion to a whole set, or to all keys that have expired. Their rows become invisible at once,
 // and each later entry of the log deletes some of them.
