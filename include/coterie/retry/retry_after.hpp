@@ -28,6 +28,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 /// Returns the time from `now` until `date`; zero if the date has passed.
 ///
+/// Use it instead of `date - now`, which is negative for a past date and then forbids the retry.
 /// The date may have any whole unit. The longest result is 292 years.
 template <class Duration>
 [[nodiscard]] constexpr std::chrono::nanoseconds retry_after_at(

@@ -92,6 +92,7 @@ public:
     }
 
     /// Returns a stream of random numbers by name. A new stream changes no other one.
+    /// Keep the result, because a second call with the same arguments starts the same stream again.
     [[nodiscard]] rng random(std::string_view stream, std::uint64_t index = 0) const noexcept {
         return {seed(), stream, index};
     }
