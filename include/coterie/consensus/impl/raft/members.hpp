@@ -5,7 +5,8 @@
 //
 // An entry holds the whole new configuration. Nodes elect by the last configuration in their log, committed or not. A
 // leader commits by the last configuration that it has applied, and begins no other change before. So the two
-// configurations are at most one step apart, and their majorities share a voter.
+// configurations are at most one step apart, and their majorities share a voter. A log with the next change holds all that
+// the old majority has committed.
 
 #include <algorithm>
 #include <chrono>
