@@ -3,8 +3,8 @@
 // coterie 0.4.0: the headers in one file, for Compiler Explorer and quick trials.
 // python3 tools/amalgamate.py makes this file from include/coterie. Do not edit it.
 //
-// It holds what <coterie/coterie.hpp> holds, and adapt/print.hpp and adapt/retry_on.hpp unless
-// COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another room:
+// It holds what <coterie/coterie.hpp> holds, and print.hpp, with_retry.hpp and retry_on.hpp of adapt/ unless
+// COTERIE_WITHOUT_ADAPT is defined. Define a macro before the include to get another module:
 //     #define COTERIE_WITH_CHECK
 //     #define COTERIE_WITH_CONSENSUS
 //     #define COTERIE_WITH_COORDINATION
@@ -59680,13 +59680,15 @@ std::string disk_state::problem(R& r) const {
     if (!store.failure().empty()) return store.failure();
     if (!header) return "a later program has written the state store; start that one";
     if (!r.raft_.check_version(header->members.version)) return version_gate::problem(r.raft_);
+
+    const std::string remedy =
+        "; put back the newest content of both, or delete both and replace the node";
     if (header->index > 0 && header->disk != r.raft_.disk_)
-        return "the state store belongs to another Raft log, or its log is missing; restore or "
-               "delete both together";
+        return "the state store belongs to another Raft log, or its log is missing" + remedy;
     if (header->index < r.raft_.applied())
         return "the state store ends at entry " + std::to_string(header->index) +
                ", and the Raft log begins after entry " + std::to_string(r.raft_.applied()) +
-               "; restore or delete both together";
+               remedy;
     return {};
 }
 
