@@ -7,6 +7,7 @@ such as a dead link, is an error. The sidebar has the sections and the links of 
 """
 
 import functools
+import html
 import os
 import pathlib
 import re
@@ -19,6 +20,7 @@ import headers
 import module_pages
 from api_pages import Api
 from doxygen_input import for_doxygen
+from guarantees import NAMED_TEST
 from headers import ROOT
 from links import LINK
 from literature_names import names_in, with_index_entries
@@ -101,6 +103,14 @@ def for_site(page: pathlib.Path) -> str:
     return done + LINK.sub(moved, text[rest:])
 
 
+def with_short_test_links(text: str) -> str:
+    """Turns each test that a guarantee names into one word with a tooltip, which leaves the width to the promises."""
+    def short(test: re.Match[str]) -> str:
+        return f'<span title="{html.escape(test[2])}">[test]({test[1]})</span> '
+
+    return NAMED_TEST.sub(short, text)
+
+
 def sidebar() -> str:
     sections = {}
     for section in (ROOT / "docs/README.md").read_text().split("\n## ")[1:]:
@@ -117,6 +127,8 @@ def main() -> int:
     api = read_api(BUILD / "doxygen")
     for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/*.md"), ROOT / "tests/data/README.md"):
         text = for_site(page)
+        if page.name == "guarantees.md":
+            text = with_short_test_links(text)
         # The guide of a module has the module's name.
         if names := names_in(text, api.classes(page.stem)):
             api.add_literature_names(page.stem, names)

@@ -17,7 +17,7 @@ from headers import ROOT
 PAGE = "docs/guarantees.md"
 TABLE_HEAD = re.compile(r"^\| promise \| assumes \| if the assumption fails \| test \|\n\|[-| ]+\n", re.MULTILINE)
 MODULE_LINK = re.compile(r"\]\(\.\./include/coterie/(\w+)")
-NAMED_TEST = re.compile(r'\[[^\]]+\]\(([^)]+)\): "((?:[^"\\]|\\.)+)"(?:; |$)')
+NAMED_TEST = re.compile(r'\[[^\]]+\]\(([^)]+)\): "((?:[^"\\]|\\.)+)"(?:; |$|(?= \|))')
 # The formatter splits a long name into several literals.
 CATCH_CASE = re.compile(r'^(?:TEMPLATE_(?:LIST_)?)?TEST_CASE\(((?:\s*"(?:[^"\\]|\\.)*")+)', re.MULTILINE)
 PYTHON_CASE = re.compile(r"^ +(?:async )?def (test\w*)\(", re.MULTILINE)

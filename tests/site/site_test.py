@@ -164,6 +164,11 @@ class Files(unittest.TestCase):
         text = self.pages[SITE / "reference/crdt.html"].text
         self.assertLess(text.index("crdt/or_set.hpp"), text.index("crdt/anti_entropy_message.hpp"))
 
+    def test_a_guarantee_names_its_test_in_a_tooltip(self):
+        path, case = SITE / "docs/guarantees.html", "a cloned machine makes other ULIDs once it is reseeded"
+        self.assertRegex(path.read_text(), f'<span title="{case}"><a [^>]*ulid_generator_test')
+        self.assertNotIn(case, self.pages[path].text)
+
     def test_each_public_header_is_listed_by_a_module(self):
         listed = {link for path in SITE.glob("reference/*.html") if path.name != "errors.html"
                   for link in self.pages[path].links}
