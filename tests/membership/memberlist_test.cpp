@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <set>
 #include <string>
 #include <vector>
@@ -82,6 +83,7 @@ TEST_CASE("swim does as much, and finds a crash as soon, as memberlist") {
         }
         std::ranges::sort(detections);
         const double median = detections[detections.size() / 2];
+        std::printf("%zu nodes: the first detects a crash after %.1f s\n", n, median);
         CHECK(median >= soonest);
         CHECK(median <= latest);
     }
