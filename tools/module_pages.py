@@ -25,8 +25,8 @@ INDEX = """API reference
 =============
 
 Each public header has a page, which is generated from its declarations and comments. To find a name, search for it.
-``unspecified`` stands for a type or a value that is internal to the library. The :doc:`list of errors <errors>` has each
-message with its cause and remedy.
+``unspecified`` stands for a type or a value that is internal to the library. The :doc:`list of errors <errors>` has
+each message with its cause and remedy.
 
 Most programs need only the headers below. The page of a module lists its other headers too.
 
