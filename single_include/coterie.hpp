@@ -38047,8 +38047,10 @@ inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t 
     std::vector<std::chrono::nanoseconds> times;
     while (times.size() < count) {
         std::chrono::nanoseconds at(uniform_between(random, std::int64_t{0}, duration.count() - 1));
+
         if (bernoulli(random, 0.5)) at = std::chrono::floor<std::chrono::seconds>(at);
         times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
+
     }
     std::sort(times.begin(), times.end());
 
@@ -38058,6 +38060,7 @@ inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t 
 }
 
 inline std::chrono::nanoseconds pull_to_second(std::chrono::nanoseconds at) {
+
     const auto whole = std::chrono::floor<std::chrono::seconds>(at);
     const std::int64_t thousandths = (at - whole) / std::chrono::milliseconds(1);
     const std::int64_t millionths = thousandths * thousandths;
@@ -54294,7 +54297,10 @@ private:
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 namespace detail {
+class change_call;
+class change_proposal;
 class disk_state;
+class leader_name_call;
 class snapshot_check;
 class version_survey;
 struct version_gate;
@@ -82203,6 +82209,7 @@ inline void ring_manager::on_request(const std::string& from, const message& m, 
 }
 
 inline void ring_manager::set_contacts(std::set<std::string> names) {
+
     std::erase_if(names, [this](const auto& n) { return view_.has_node(n) || heard_.contains(n); });
     if (last_token_ == 0) silent_contacts_ = std::move(names);
 }

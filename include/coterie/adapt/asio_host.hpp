@@ -69,6 +69,7 @@
 #include <coterie/adapt/message_queue.hpp>
 #include <coterie/adapt/packet_seal.hpp>
 #include <coterie/adapt/posix_files.hpp>  // IWYU pragma: keep
+#include <coterie/adapt/tls_context.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/channel.hpp>

@@ -40,8 +40,10 @@ public:
         grpc::ClientContext context;
         if (attempt.remaining != no_limit) {
             // A deadline on the monotonic clock does not move when the wall clock steps.
+            // NOLINTBEGIN(misc-include-cleaner): <grpc/support/time.h> has the clocks
             const auto remaining = gpr_time_from_nanos(attempt.remaining.count(), GPR_TIMESPAN);
             context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), remaining));
+            // NOLINTEND(misc-include-cleaner)
         }
         grpc::Status status = rpc_(context);
         if (!status.ok()) pushback_ = pushback_of(context);

@@ -37,7 +37,10 @@
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 
 namespace detail {
+class change_call;
+class change_proposal;
 class disk_state;
+class leader_name_call;
 class snapshot_check;
 class version_survey;
 struct version_gate;

@@ -28,7 +28,6 @@
 #include <coterie/core/host.hpp>
 #include <coterie/membership/member_list.hpp>
 #include <coterie/membership/member_state.hpp>
-#include <coterie/membership/split_brain_resolver.hpp>
 #include <coterie/membership/swim.hpp>  // IWYU pragma: keep
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/node.hpp>

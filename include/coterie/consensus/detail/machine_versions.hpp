@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/leader_calls.hpp>
 #include <coterie/consensus/peer_progress.hpp>
 #include <coterie/consensus/raft_event.hpp>

@@ -7,6 +7,7 @@
 // A node that is not admitted yet withdraws in its roll calls. If it is admitted all the same, it leaves as a member.
 
 #include <string>
+#include <vector>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>

@@ -44,8 +44,10 @@ inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t 
     std::vector<std::chrono::nanoseconds> times;
     while (times.size() < count) {
         std::chrono::nanoseconds at(uniform_between(random, std::int64_t{0}, duration.count() - 1));
+        // NOLINTBEGIN(misc-include-cleaner): <chrono> has floor
         if (bernoulli(random, 0.5)) at = std::chrono::floor<std::chrono::seconds>(at);
         times.emplace_back(std::chrono::floor<std::chrono::milliseconds>(at));
+        // NOLINTEND(misc-include-cleaner)
     }
     std::sort(times.begin(), times.end());
     // Real requests hardly ever begin in the same nanosecond, so such ties would only hide other bugs.
@@ -57,6 +59,7 @@ inline std::vector<std::chrono::nanoseconds> draw_operation_times(std::uint64_t 
 /// Raises the fraction of a second to its fourth power. That keeps the order of times, and puts a quarter of them into
 /// the first 4 ms of their second.
 inline std::chrono::nanoseconds pull_to_second(std::chrono::nanoseconds at) {
+    // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has floor
     const auto whole = std::chrono::floor<std::chrono::seconds>(at);
     const std::int64_t thousandths = (at - whole) / std::chrono::milliseconds(1);
     const std::int64_t millionths = thousandths * thousandths;

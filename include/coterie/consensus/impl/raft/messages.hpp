@@ -10,7 +10,6 @@
 #include <utility>
 
 #include <coterie/consensus/basic_raft.hpp>
-#include <coterie/consensus/configuration.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>
 #include <coterie/consensus/entry_run.hpp>
 #include <coterie/consensus/peer_progress.hpp>

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include <coterie/consensus/basic_raft.hpp>
 #include <coterie/consensus/detail/command_bytes.hpp>

@@ -9,7 +9,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include <coterie/consensus/basic_replicated.hpp>
 #include <coterie/consensus/detail/machine_versions.hpp>

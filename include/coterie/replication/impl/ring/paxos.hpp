@@ -197,6 +197,7 @@ inline void ring_manager::on_request(const std::string& from, const message& m, 
 // witnesses, the first view needs the votes of all its nodes. Each withholds its vote while one of its contacts is silent.
 
 inline void ring_manager::set_contacts(std::set<std::string> names) {
+    // NOLINTNEXTLINE(misc-include-cleaner): <set> has erase_if
     std::erase_if(names, [this](const auto& n) { return view_.has_node(n) || heard_.contains(n); });
     if (last_token_ == 0) silent_contacts_ = std::move(names);
 }
