@@ -187,7 +187,8 @@ TEST_CASE("a new disk hides a write if the options tell it to trust itself", "[l
         s.isolate("a");
         s.wipe("b");
         s.start("b", 0, s.view(), {.copies = options});
-        s.run(3s);
+        // The new disk compares with c only after its comparison with a has timed out, in 5 s.
+        s.run(30s);
         const store::answer found = s.read("b", "k");
         return found.result == outcome::ok ? text_of(found) : "failed";
     };
