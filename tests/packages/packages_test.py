@@ -2,6 +2,7 @@
 """Each way to get coterie builds a program of the README, outside the checkout, and it prints what the README says.
 
 COTERIE_BUILD names a build folder with the examples built.
+COTERIE_PACKAGE_MANAGERS may name a folder with Conan and vcpkg.
 """
 
 import os
@@ -22,6 +23,9 @@ BUILD = pathlib.Path(os.environ["COTERIE_BUILD"])
 VERSION = ".".join(headers.version())
 SNIPPET = next(snippet for snippet in snippets.read_page(ROOT / "README.md") if "or_set" in snippet.program.code)
 FIND = "find_package(coterie CONFIG REQUIRED)"
+
+if "COTERIE_PACKAGE_MANAGERS" in os.environ:
+    os.environ["PATH"] += os.pathsep + os.environ["COTERIE_PACKAGE_MANAGERS"]
 
 
 def needs(*programs):
