@@ -39,6 +39,9 @@ std::string text_of(const coterie::crdt::or_set<int>& set, const coterie::id::ul
 """
 OUTPUT = "00000000000000000000000000 1 1\n"
 SINGLE = "#include <coterie.hpp>"
+# What the single header holds without a macro, and what COTERIE_WITH_SIM_TEST adds.
+BY_DEFAULT = ["coterie", "adapt/print", "adapt/with_retry", "adapt/retry_on"]
+SIM_TEST = ["sim/test", "adapt/sim_retry"]
 
 
 def run(*command):
@@ -65,19 +68,20 @@ class SingleHeader(unittest.TestCase):
         return run(COMPILER, "-std=c++23", str(source), *flags)
 
     def tokens(self, name, text, folder):
-        """What the preprocessor makes of a source. An assertion names its file and line, and is left out."""
-        return self.compiler(name, text, "-E", "-P", "-DCOTERIE_ASSERT(...)=0",
+        """What the preprocessor makes of a source. Assertions are left out, and so are file names and line numbers."""
+        return self.compiler(name, text, "-E", "-P", "-DCOTERIE_ASSERT(...)=0", "-D__FILE__=0", "-D__LINE__=0",
                              "-DCOTERIE_DETAIL_REQUIRE_VALID(options)=options", f"-I{folder}").split()
 
     def code_is_the_same(self, rooms):
-        usual = "".join(f"#include <coterie/{header}.hpp>\n" for header in ("coterie", *amalgamate.ADAPTERS, *rooms))
+        asked = [header for room in rooms for header in (SIM_TEST if room == "sim_test" else [room])]
+        usual = "".join(f"#include <coterie/{header}.hpp>\n" for header in (*BY_DEFAULT, *asked))
         single = "".join(f"#define {amalgamate.macro(room)}\n" for room in rooms) + SINGLE
         name = "_".join(rooms[:2])
         return (self.tokens(f"{name}_usual.cpp", usual, headers.INCLUDE),
                 self.tokens(f"{name}_single.cpp", single, self.path / "single"))
 
     def test_holds_the_code_of_the_headers(self):
-        rooms = amalgamate.rooms()
+        rooms = ["sim_test", *amalgamate.rooms()]
         self.assertIn("sim", rooms)
         cases = [[], rooms, *([room] for room in rooms)]
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
