@@ -9,7 +9,9 @@
 #include <coterie/adapt/asio_retry.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/test_environment.hpp>
+#if COTERIE_MUST_FAIL
 #include <coterie/sim/node.hpp>
+#endif
 
 #include <asio/awaitable.hpp>
 

@@ -23,7 +23,6 @@
 #include <coterie/membership/swim.hpp>
 #include <coterie/membership/swim_options.hpp>
 #include <coterie/placement/hash_ring.hpp>
-#include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/last_writer_wins.hpp>

@@ -33,6 +33,7 @@
 #include <coterie/replication/follow_members.hpp>
 #include <coterie/sim/cluster_operator.hpp>
 #include <coterie/sim/disk.hpp>
+#include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/fault_kind.hpp>
 #include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/host.hpp>
