@@ -2,7 +2,8 @@
 """Runs the programs in kv_libraries/ against examples/kv: redis-py, node-redis and ioredis with default settings.
 
 Each program takes the port of a node without keys, and the name of its engine. `CI=true ./dev test kv` installs the
-libraries. COTERIE_REDIS_PYTHON names a Python that has redis-py, and NODE_PATH a folder with the npm packages.
+libraries. COTERIE_REDIS_PYTHON names a Python that has redis-py, COTERIE_REDIS_NODE a Node.js 20 or later, and
+NODE_PATH a folder with the npm packages.
 """
 
 import os
@@ -17,6 +18,7 @@ from kv_server import Server
 
 PROGRAMS = pathlib.Path(__file__).resolve().parent / "kv_libraries"
 PYTHON = os.environ.get("COTERIE_REDIS_PYTHON", sys.executable)
+NODE = os.environ.get("COTERIE_REDIS_NODE", "node")
 
 
 class Libraries(unittest.TestCase):
@@ -41,10 +43,10 @@ class Libraries(unittest.TestCase):
         self.run_redis_py("?protocol=3")
 
     def test_node_redis(self):
-        self.run_program("node-redis", ["node", "-e", "require('redis')"], "use_node_redis.cjs")
+        self.run_program("node-redis", [NODE, "-e", "require('redis')"], "use_node_redis.cjs")
 
     def test_ioredis(self):
-        self.run_program("ioredis", ["node", "-e", "require('ioredis')"], "use_ioredis.cjs")
+        self.run_program("ioredis", [NODE, "-e", "require('ioredis')"], "use_ioredis.cjs")
 
 
 if __name__ == "__main__":
