@@ -206,6 +206,14 @@ class LaterFormats(FolderTest):
             # Bit 61 names the form, and bit 59 says that the store is complete.
             self.assertEqual(mark >> 59, 0b101)
 
+    async def test_a_replica_of_0_4_0_has_a_label(self):
+        async with self.unpacked("dynamo", RELEASES / "dbdcab65/kv-dynamo.tar.xz") as cluster:
+            for data in map(cluster.data, NAMES):
+                (row,) = query(data / "copies.sqlite", "SELECT value FROM mark WHERE id = 0")
+                _, version, cluster_name = struct.unpack_from("<IBQ", row)
+                self.assertEqual(version, 1)
+                self.assertNotEqual(cluster_name, 0)
+
     async def test_a_folder_keeps_the_name_and_the_setup_of_its_cluster(self):
         for path in self.archives("raft-on-disk"):
             with self.subTest(release=path.parent.name):

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSL-1.0
 // The logs of each release open with all values, take more, and open again. writers/library.cpp says what they hold.
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -223,9 +224,12 @@ TEST_CASE("a host accepts the packet of each release's host, and sends the same"
         b.receive("a", channel::stream, packet);
         CHECK(follower->protocol().epoch() == 5);
         CHECK(follower->protocol().leader() == "a");
-        // In the other modes, a leader with an empty log sends its first entry only after all members have responded.
-        a.add("shipped", leader_follower({.name = "a", .members = {"a", "b"}},
-                                         {.mode = replication::shipping_mode::asynchronous}))
+        // Since 0.4.0, a leader with an empty log asks all members before it sends its first entry. Only the
+        // asynchronous mode still begins as the earlier releases did.
+        replication::leader_follower_options options;
+        if (std::ranges::count(since_0_4("library"), release) == 0)
+            options.mode = replication::shipping_mode::asynchronous;
+        a.add("shipped", leader_follower({.name = "a", .members = {"a", "b"}}, options))
             .value()
             ->call([](auto& p, auto now, auto& out) { REQUIRE(p.lead(5, now, out).has_value()); });
         folder_host::run({&a});

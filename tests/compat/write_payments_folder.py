@@ -2,6 +2,8 @@
 """Writes a folder of the example payments, with keys in each spelling. tests/processes/payments_test.py reads it.
 
     write_payments_folder.py PAYMENTS_OF_A_RELEASE tests/data/releases/COMMIT/payments.tar.xz
+
+The folder of 0.3.0 also has two keys that later releases refuse. For that release, add the argument 0.3.0.
 """
 
 import http.client
@@ -13,7 +15,8 @@ import sys
 import tarfile
 import tempfile
 
-KEYS = ['"quoted"', "bare", '"both"', "both", r'"a\"b\\c"', '"open']
+KEYS = ['"quoted"', "bare", r'"a\"b\\c"']
+KEYS_OF_0_3_0 = ['"quoted"', "bare", '"both"', "both", r'"a\"b\\c"', '"open']
 
 
 def book(program, folder, payments):
@@ -32,11 +35,12 @@ def book(program, folder, payments):
     return statuses
 
 
-def main(program, archive):
+def main(program, archive, release=None):
+    keys = KEYS_OF_0_3_0 if release == "0.3.0" else KEYS
     with tempfile.TemporaryDirectory() as top:
         folder, finished = pathlib.Path(top, "payments"), pathlib.Path(top, "finished")
-        payments = [(key, f"{number} EUR") for number, key in enumerate(KEYS, 1)]
-        assert book(program, folder, payments) == [201] * len(KEYS)
+        payments = [(key, f"{number} EUR") for number, key in enumerate(keys, 1)]
+        assert book(program, folder, payments) == [201] * len(keys)
 
         # A crash between the booking and its response leaves a claim in the table, and a line in the ledger. The
         # claim comes from a run that cannot open its ledger, and the line from a run on a copy.

@@ -22,6 +22,7 @@ from kv_server import wait_until
 
 PROGRAM = nodes.PROGRAMS.parents[1] / "examples/bin/payments"
 FOLDER_OF_0_3_0 = nodes.ROOT / "tests/data/releases/2a987345/payments.tar.xz"
+FOLDER_OF_0_4_0 = nodes.ROOT / "tests/data/releases/dbdcab65/payments.tar.xz"
 
 
 class Payments(unittest.TestCase):
@@ -170,15 +171,15 @@ class Payments(unittest.TestCase):
         statuses = [self.post(key, "25 EUR")[0] for key in ("a%00b", "a%00c")]
         self.assertIn((statuses, len(self.ledger())), [([400, 400], 0), ([201, 201], 2)])
 
-    def test_no_payment_of_0_3_0_is_booked_again(self):
-        with tarfile.open(FOLDER_OF_0_3_0) as archive:
+    def unpack(self, path):
+        with tarfile.open(path) as archive:
             for entry in archive:
                 (self.folder / entry.name).write_bytes(archive.extractfile(entry).read())
+
+    def check_not_booked_again(self, archive, sent):
+        """For each line of the archive's ledger, `sent` has the spellings of its key, and the payment."""
+        self.unpack(archive)
         booked = self.ledger()
-        # For each line of that ledger: the key as it was sent, any other spelling of it, and the payment.
-        sent = [(['"quoted"', "quoted"], "1 EUR"), (["bare", '"bare"'], "2 EUR"), (['"both"'], "3 EUR"),
-                (["both"], "4 EUR"), ([r'"a\"b\\c"', r'a"b\c'], "5 EUR"), (['"open'], "6 EUR"),
-                (['"interrupted"', "interrupted"], "7 EUR")]
         self.start()
         for (spellings, payment), receipt in zip(sent, booked, strict=True):
             for key in spellings:
@@ -187,10 +188,19 @@ class Payments(unittest.TestCase):
                     self.assertEqual(self.post(key, "99 EUR")[0], 422)
         self.assertEqual(self.ledger(), booked)
 
+    def test_no_payment_of_0_3_0_is_booked_again(self):
+        self.check_not_booked_again(FOLDER_OF_0_3_0, [
+            (['"quoted"', "quoted"], "1 EUR"), (["bare", '"bare"'], "2 EUR"), (['"both"'], "3 EUR"),
+            (["both"], "4 EUR"), ([r'"a\"b\\c"', r'a"b\c'], "5 EUR"), (['"open'], "6 EUR"),
+            (['"interrupted"', "interrupted"], "7 EUR")])
+
+    def test_no_payment_of_0_4_0_is_booked_again(self):
+        self.check_not_booked_again(FOLDER_OF_0_4_0, [
+            (['"quoted"', "quoted"], "1 EUR"), (['"bare"', "bare"], "2 EUR"), ([r'"a\"b\\c"', r'a"b\c'], "3 EUR"),
+            (["interrupted", '"interrupted"'], "7 EUR")])
+
     def test_the_keys_of_0_3_0_are_found_without_its_ledger(self):
-        with tarfile.open(FOLDER_OF_0_3_0) as archive:
-            for entry in archive:
-                (self.folder / entry.name).write_bytes(archive.extractfile(entry).read())
+        self.unpack(FOLDER_OF_0_3_0)
         receipt = self.ledger()[0]
         (self.folder / "ledger").unlink()
         self.start()
