@@ -55,6 +55,22 @@ TEST_CASE("the checksummed mark of each release loads, and is stored as the same
     }
 }
 
+TEST_CASE("the default marks of each release since 0.4.0 have a checksum, also before a store") {
+    const sys_milliseconds stored(std::chrono::milliseconds(1'770'076'800'123));
+    for (const auto& release : test::library::since_0_4("directories_0_4")) {
+        CAPTURE(release);
+        CHECK(content_of(release / "created.mark").starts_with("v1 -9223372036854775808 "));
+        CHECK(adapt::file_mark(release / "created.mark").load() == sys_milliseconds::min());
+        CHECK(adapt::file_mark(release / "stored.mark").load() == stored);
+
+        const test::temporary_folder folder;
+        const auto mark = adapt::file_mark::create(folder.path() / "mark").value();
+        CHECK(content_of(mark.path()) == content_of(release / "created.mark"));
+        REQUIRE(mark.store(stored).has_value());
+        CHECK(content_of(mark.path()) == content_of(release / "stored.mark"));
+    }
+}
+
 TEST_CASE("a high-water mark of another form is refused and left as it is") {
     const test::temporary_folder folder;
     const std::string other = "v2 1770076800123\n";

@@ -8,6 +8,7 @@
 #include <coterie/adapt/sqlite_state.hpp>
 #include <coterie/consensus/replicated.hpp>
 
+#include "compat/directory_values_0_4.hpp"
 #include "compat/ledger_backups.hpp"
 #include "compat/library_cluster.hpp"
 #include "compat/library_files.hpp"
@@ -80,5 +81,26 @@ TEST_CASE("the entries of a comparison in the log of each release leave the stat
         CAPTURE(release);
         const folder_copy copy(release);
         check_in_memory(copy.path(), "a", release);
+    }
+}
+
+TEST_CASE("version 2 of a backup, and the directory restored from it, keep the raised version") {
+    for (const auto& release : since_0_4("directories_0_4/raised")) {
+        CAPTURE(release);
+        // The version follows the eight magic bytes.
+        CHECK(content_of(release / "ledger.backup").at(8) == 2);
+        const folder_copy restored_then(release);
+        const test::temporary_folder restored_now;
+        std::filesystem::create_directory(restored_now.path() / "x");
+        const auto summary =
+            restore_as_x(release / "ledger.backup", upgraded_ledger(), restored_now.path());
+        CHECK(summary.cluster_version == 7);
+        for (const auto& folder : {restored_then.path(), restored_now.path()}) {
+            folder_host x(folder, "x", 20, {});
+            const auto& replica = add_upgraded_ledger(x)->protocol();
+            folder_host::run({&x});
+            CHECK(replica.status().raft.cluster_version == 7);
+            CHECK(replica.machine().lines == upgraded_lines());
+        }
     }
 }

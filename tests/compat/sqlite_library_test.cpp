@@ -9,6 +9,7 @@
 #include <coterie/adapt/sqlite_rows.hpp>
 #include <coterie/adapt/sqlite_store.hpp>
 
+#include "compat/directory_values_0_4.hpp"
 #include "compat/library_files.hpp"
 #include "compat/library_values.hpp"
 #include "compat/library_versions.hpp"
@@ -39,6 +40,21 @@ TEST_CASE("the SQLite stores of each release have all rows, and take more") {
             check_store([&] {
                 using store = adapt::sqlite_store<std::string, text_value>;
                 return store::open(copy.path() / "store.sqlite").value();
+            });
+        }
+    }
+}
+
+TEST_CASE("the SQLite stores of each release since 0.4.0 keep their label") {
+    for (const auto& folder : since_0_4("directories_0_4/labelled")) {
+        for (const char* const how : {"closed", "killed"}) {
+            CAPTURE(folder, how);
+            const folder_copy copy(folder / how);
+            check_store([&] {
+                using store = adapt::sqlite_store<std::string, text_value>;
+                auto opened = store::open(copy.path() / "store.sqlite").value();
+                CHECK(opened.label() == later_label());
+                return opened;
             });
         }
     }

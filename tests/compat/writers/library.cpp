@@ -36,6 +36,7 @@
 #include "compat/library_codecs.hpp"
 #include "compat/library_sessions.hpp"
 #include "compat/library_values.hpp"
+#include "compat/writers/store_batches.hpp"
 
 namespace {
 
@@ -72,30 +73,12 @@ void write_log(const char* folder, std::uint64_t snapshot_covers, bool syncs_las
     log.finish_snapshot().value();
 }
 
-void put_first_rows(auto& store) {
-    for (const row& r : first_rows()) store.put(r.token, r.key, r.what).value();
-    store.set_mark(1).value();
-    store.commit().value();
-    store.sync().value();
-}
-
-void put_later_rows(auto& store) {
-    const row changed = later_rows()[1];
-    store.put(changed.token, changed.key, changed.what).value();
-    store.erase(7, "b").value();
-    store.set_mark(wide).value();
-    store.commit().value();
-    store.sync().value();
-}
-
 void write_logged_store() {
     adapt::posix_files files;
     auto store = replication::logged_store<std::string, text_value, adapt::posix_files>::open(
                      files, "logged_store", small_segments)
                      .value();
-    // The store writes a snapshot after a megabyte of records.
-    store.put(1, "ballast", {.value = written(std::string(1 << 20, 'x'), 9)}).value();
-    store.erase(1, "ballast").value();
+    put_ballast(store);
     put_first_rows(store);
     put_later_rows(store);
 }
