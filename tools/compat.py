@@ -9,9 +9,9 @@ types     Each public declaration keeps its types and qualifiers, and each aggre
 programs  The programs in the release's README.md and docs/ compile, joined into one translation unit. Those that are
           still in today's pages are left to snippets.py. With --full all are compiled, each alone, which also finds
           an include that a header no longer gives.
-examples  Each file of the release's examples and benchmarks compiles. This part runs with --full, or when named.
-history   No commit, and no uncommitted change, takes anything out of tests/data/releases, or changes or removes a row
-          of crdt_golden.json or wire_golden.tsv in tests/data.
+examples  Each file of the release's examples compiles. This part runs with --full, or when named.
+history   No commit, and no uncommitted change, changes or removes anything in tests/data/releases or in a golden file.
+          The golden files are those of tests/data with "golden" in their name, and its SQL dumps.
 
 The parts types and examples apply from 0.2.0 on.
 With --add COMMIT it writes the names.txt of a new release instead.
@@ -43,13 +43,17 @@ from snippets import FENCE
 Problems = collections.abc.Iterator[str]
 
 RELEASES = pathlib.Path("tests/data/releases")
-CRDT_GOLDEN = "tests/data/crdt_golden.json"
-WIRE_GOLDEN = "tests/data/wire_golden.tsv"
+GOLDEN_FILES = ("tests/data/*golden*", "tests/data/*.sql")
 PARTS = ("history", "names", "types", "programs", "examples")
 
-# This commit replaced rows of crdt_golden.json, and the file has their bytes again. It is part of ec43dc4, so it cannot
-# be amended.
-REPAIRED_COMMIT = "7c47083d9b7ca4b1288f210babcd106c05bb3cc3"
+# Each of these commits replaced rows of one golden file. They are parts of releases, so they cannot be amended.
+EXCUSED_CHANGES = {
+    # The file has the bytes of those rows again.
+    ("7c47083d9b7ca4b1288f210babcd106c05bb3cc3", "tests/data/crdt_golden.json"),
+    # No release had these two files yet.
+    ("81f655fbcb625f238286c124688e1f137cd94675", "tests/data/replicator_golden.txt"),
+    ("bc972eeba26aea734289c0ad89648e9fcb35a6aa", "tests/data/replicator_2_golden.txt"),
+}
 
 # 0.2.0 changed dozens of the types of these releases, most of them to a type that converts from the old one. Comparing
 # today's types with those of 0.2.0 also holds every type that it kept.
@@ -182,18 +186,18 @@ def keeps_json_rows(root: pathlib.Path, command: list[str], path: str) -> bool:
 
 def rewritten_files(root: pathlib.Path) -> Problems:
     options = ["-z", "--no-renames", "--diff-filter=MDT"]
-    paths = ["--", str(RELEASES), CRDT_GOLDEN, WIRE_GOLDEN]
-    # A later revert does not help, so the message names the commit.
-    sources = {f"by the commit {commit}, which must be amended": ["show", "--format=", commit]
-               for commit in git(root, "log", "--format=%h", *options, *paths)
-               if not REPAIRED_COMMIT.startswith(commit)}
-    sources["in the working tree"] = ["diff", "HEAD"]
-    for where, command in sources.items():
+    paths = ["--", str(RELEASES), *GOLDEN_FILES]
+    # None stands for the working tree.
+    for commit in [*git(root, "log", "--format=%H", *options, *paths), None]:
+        command = ["show", "--format=", commit] if commit else ["diff", "HEAD"]
+        # A later revert does not help, so the message names the commit.
+        where = f"by the commit {commit}, which must be amended" if commit else "in the working tree"
         for change in git(root, *command, "--numstat", *options, *paths):
             _, deleted, path = change.split("\t", 2)
-            if deleted == "0":  # For a binary file it is "-".
+            # For a binary file, `deleted` is "-".
+            if deleted == "0" or (commit, path) in EXCUSED_CHANGES:
                 continue
-            if path != CRDT_GOLDEN or not keeps_json_rows(root, command, path):
+            if not path.endswith("golden.json") or not keeps_json_rows(root, command, path):
                 yield f"{path} was changed or removed {where}; what a release wrote is only ever added to"
 
 

@@ -186,15 +186,27 @@ class GoldenHistory(Repository):
         self.crdt.write_text('{"rows":[\n{"bytes":"02"},\n{"bytes":"01"}\n]}\n')
         self.assertEqual(self.rewritten(), [self.crdt.name])
 
-    def test_only_the_repaired_commit_is_excused(self):
+    def test_each_golden_file_is_guarded_and_so_is_a_future_one(self):
+        names = ["addresses_golden.tsv", "future_golden.txt", "replicator_2_golden.txt",
+                 "replicator_2_typed_golden.txt", "replicator_golden.txt", "sqlite_calls_1.sql"]
+        for text in "one\n", "one\ntwo\n", "two\n":
+            self.assertEqual(self.rewritten(), [])
+            # The hashes of seeded runs are no stored format, and change with the protocols.
+            for name in *names, "seeded_runs.txt":
+                (self.root / "tests/data" / name).write_text(text)
+            self.commit()
+        self.assertEqual(self.rewritten(), names)
+
+    def test_an_excuse_covers_one_file_in_one_commit(self):
         self.crdt.write_text(self.ROWS.replace("01", "02"))
+        self.wire.write_text("first\t1\t02\n")
         self.commit()
-        repaired = subprocess.check_output(["git", "-C", self.root, "rev-parse", "HEAD"], text=True).strip()
-        self.enterContext(unittest.mock.patch("compat.REPAIRED_COMMIT", repaired))
-        self.assertEqual(self.rewritten(), [])
+        excused = subprocess.check_output(["git", "-C", self.root, "rev-parse", "HEAD"], text=True).strip()
+        self.enterContext(unittest.mock.patch("compat.EXCUSED_CHANGES", {(excused, "tests/data/crdt_golden.json")}))
+        self.assertEqual(self.rewritten(), [self.wire.name])
         self.crdt.write_text(self.ROWS.replace("01", "03"))
         self.commit()
-        self.assertEqual(self.rewritten(), [self.crdt.name])
+        self.assertEqual(self.rewritten(), [self.crdt.name, self.wire.name])
 
 
 class CommandLine(Repository):
