@@ -8,10 +8,12 @@ Layers: no cycle, and only public headers include impl/. The header of a module:
 same in version.hpp, the vcpkg port, the files of Meson and Bazel, and the changelog.
 docs/architecture.md: the table that ROOMS is.
 Each duration option: a check in the tests that gives it no_limit.
+The examples: no internal header but those of FROZEN_BY_EXAMPLES.
 """
 
 import argparse
 import json
+import pathlib
 import re
 import sys
 
@@ -58,6 +60,15 @@ WITHOUT_TEXT = {
     "check/recorded_error.hpp", "core/channel.hpp", "core/entropy.hpp", "core/error.hpp", "crdt/error.hpp",
     "id/error.hpp", "membership/member_state.hpp", "quorum/node_set.hpp", "quorum/tally.hpp", "retry/error.hpp",
     "retry/replay_window.hpp", "sim/script_error.hpp",
+}
+
+# The examples of each release must keep compiling, so an internal header that they include can no longer change freely.
+# Released examples include these. Never add one.
+FROZEN_BY_EXAMPLES = {
+    "adapt/detail/asio/sockets.hpp", "adapt/detail/etcd/http_address.hpp", "adapt/detail/names/address_text.hpp",
+    "adapt/detail/names/name_resolver.hpp", "adapt/detail/posix/descriptor.hpp", "core/detail/bits.hpp",
+    "core/detail/copy_on_write.hpp", "core/detail/count_leading.hpp", "core/detail/record_frame.hpp",
+    "core/detail/utf8.hpp",
 }
 
 
@@ -256,6 +267,18 @@ def check_duration_options(names):
                     yield f"{header} has {struct}::{field}, which tests/adapt/no_limit_test.cpp does not list"
 
 
+def check_examples(root: pathlib.Path) -> list[str]:
+    """The includes by which an example would freeze one more internal header."""
+    problems = []
+    for path in sorted(root.glob("examples/**/*.[ch]pp")):
+        for included in headers.INCLUDE_LINE.findall(path.read_text()):
+            header = included.partition("coterie/")[2]
+            if headers.is_internal(header) and header not in FROZEN_BY_EXAMPLES:
+                problems.append(f"{path.relative_to(root)} includes <{included}>, which is internal. A release would "
+                                "freeze its names: use a public header, or put the code into the example")
+    return problems
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -271,6 +294,7 @@ def main():
     problems += check_duration_options(names)
     problems += check_architecture()
     problems += check_version()
+    problems += check_examples(headers.ROOT)
     for problem in problems:
         print(f"error: {problem}")
     print(f"{len(names)} headers, {len(problems)} problems")

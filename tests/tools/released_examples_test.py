@@ -13,8 +13,12 @@ PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(release CXX)
 include_directories(include)
 add_executable(one examples/one.cpp)
-add_executable(two EXCLUDE_FROM_ALL benchmarks/two.cpp)
+add_executable(two EXCLUDE_FROM_ALL examples/two.cpp)
 target_compile_definitions(two PRIVATE ARGUMENT="text")
+option(COTERIE_BUILD_BENCHMARKS "" ON)
+if(COTERIE_BUILD_BENCHMARKS)
+    add_executable(bench benchmarks/box_bench.cpp)
+endif()
 """
 
 
@@ -26,7 +30,7 @@ class Examples(unittest.TestCase):
         self.write("CMakeLists.txt", PROJECT)
         self.write("include/coterie/box.hpp", "#error This is the released header.")
         self.write("examples/one.cpp", "#include <coterie/box.hpp>\nint main() { return one(1); }")
-        self.write("benchmarks/two.cpp", "#include <coterie/box.hpp>\nint main() { return two(ARGUMENT); }")
+        self.write("examples/two.cpp", "#include <coterie/box.hpp>\nint main() { return two(ARGUMENT); }")
 
     def write(self, name, text):
         (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
@@ -35,19 +39,18 @@ class Examples(unittest.TestCase):
     def problems(self, only=""):
         return list(broken_examples(self.tree, COMPILER, 1, only))
 
-    def test_a_program_of_the_compile_benchmark_needs_no_cmake_target(self):
-        self.write("benchmarks/compile/load.cpp", "#include <coterie/box.hpp>\nint main() { return one(1); }")
+    def test_benchmarks_are_not_compiled(self):
+        for name in "benchmarks/box_bench.cpp", "benchmarks/compile/load.cpp":
+            self.write(name, "#include <coterie/detail/gone.hpp>")
         self.assertEqual(self.problems(), [])
-        self.write("benchmarks/compile/load.cpp", "#include <coterie/box.hpp>\nint main() { return gone(); }")
-        self.assertIn("benchmarks/compile/load.cpp no longer compiles", "".join(self.problems()))
 
     def test_each_file_is_compiled_with_its_flags_and_the_current_headers(self):
         self.assertEqual(self.problems(), [])
         self.library.write("box.hpp", "int one(int); int two(int);")
         [problem] = self.problems()
-        self.assertIn("benchmarks/two.cpp no longer compiles", problem)
-        self.assertEqual(self.problems("examples/"), [])
-        self.assertEqual(self.problems("absent"), ["no file of the examples and benchmarks matches 'absent'"])
+        self.assertIn("examples/two.cpp no longer compiles", problem)
+        self.assertEqual(self.problems("examples/one"), [])
+        self.assertEqual(self.problems("absent"), ["no file of the examples matches 'absent'"])
 
     def test_what_cmake_leaves_out_is_an_error(self):
         self.write("CMakeLists.txt", PROJECT + 'message(STATUS "Leaving out a part of two: no Asio")')
