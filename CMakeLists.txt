@@ -14,10 +14,16 @@ project(
     LANGUAGES CXX
 )
 
-option(COTERIE_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
+# The headers need no library, so by default a missing one must not stop their installation.
+set(by_default OFF)
+if(PROJECT_IS_TOP_LEVEL)
+    set(by_default AUTO)
+endif()
+set(choices "ON, OFF, or AUTO for wherever their libraries are found")
+set(COTERIE_BUILD_TESTS ${by_default} CACHE STRING "Build the tests: ${choices}")
+set(COTERIE_BUILD_EXAMPLES ${by_default} CACHE STRING "Build the example programs: ${choices}")
+set(COTERIE_BUILD_BENCHMARKS ${by_default} CACHE STRING "Build the benchmarks: ${choices}")
 option(COTERIE_ONLY_CONCURRENT_TESTS "Of the tests, build only the files with [concurrent] tests" OFF)
-option(COTERIE_BUILD_EXAMPLES "Build the example programs" ${PROJECT_IS_TOP_LEVEL})
-option(COTERIE_BUILD_BENCHMARKS "Build the benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(COTERIE_BUILD_CHECKS "Add the checks of headers, consumers, snippets and format to ctest" OFF)
 option(COTERIE_BUILD_FUZZERS "Build the fuzzers (clang only)" OFF)
 option(COTERIE_PLATFORM_TESTS "Of the tests, build only those for another platform" OFF)
@@ -41,6 +47,8 @@ target_include_directories(coterie_cxx20 INTERFACE $<BUILD_INTERFACE:${PROJECT_S
 target_compile_features(coterie_cxx20 INTERFACE cxx_std_20)
 
 include(cmake/dependencies.cmake)
+include(cmake/missing.cmake)
+include(cmake/parts.cmake)
 
 if(COTERIE_BUILD_TESTS OR COTERIE_BUILD_EXAMPLES OR COTERIE_BUILD_BENCHMARKS OR COTERIE_BUILD_CHECKS
    OR COTERIE_BUILD_FUZZERS OR COTERIE_PLATFORM_TESTS)

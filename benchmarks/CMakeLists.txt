@@ -3,12 +3,6 @@
 # One program <module>_bench from every <module>/*_bench.cpp, which tools/bench_run.py runs. The target `bench` runs those
 # of all modules.
 
-if(NOT benchmark_FOUND)
-    return()
-endif()
-
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 # The head of each table names the compiler and its flags.
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
 string(REPLACE GNU g++ compiler "${CMAKE_CXX_COMPILER_ID}")

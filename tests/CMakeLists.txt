@@ -5,7 +5,6 @@ if(COTERIE_PLATFORM_TESTS)
     return()
 endif()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_compile_definitions(CATCH_CONFIG_FAST_COMPILE)  # an exception ends a test case, not only its assertion
 include(${PROJECT_SOURCE_DIR}/cmake/precompiled_catch.cmake)
 include(${PROJECT_SOURCE_DIR}/cmake/module_tests.cmake)

@@ -7,8 +7,6 @@ if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     message(FATAL_ERROR "COTERIE_BUILD_FUZZERS needs clang: its libFuzzer")
 endif()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 set(COTERIE_FUZZ_SECONDS 4 CACHE STRING "How long ctest runs each fuzzer")
 
 file(GLOB sources CONFIGURE_DEPENDS *_fuzz.cpp)
