@@ -3,7 +3,6 @@
 # The checks beside the tests, as targets and as tests with the label `check`. Headers are found by
 # glob: a new one is covered without an edit. Those with the label `sources` run for every change.
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(tools ${PROJECT_SOURCE_DIR}/tools)
 
 # What calls the compiler and the tools by itself uses these flags.
@@ -298,6 +297,16 @@ else()
 endif()
 set_tests_properties(consumer.find_package PROPERTIES FIXTURES_REQUIRED installed)
 file(MAKE_DIRECTORY ${built})
+
+# The manual's first steps. Hiding each library in turn takes minutes, so that class runs only nightly.
+foreach(class IN ITEMS BareMachine FetchedRelease OneLibraryMissing)
+    coterie_add_check(
+        first_steps.${class} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/run_unittest.py
+        ${consumers}/first_steps_test.py ${class}
+    )
+    set_tests_properties(first_steps.${class} PROPERTIES ENVIRONMENT COTERIE_COMPILER=${CMAKE_CXX_COMPILER})
+endforeach()
+set_property(TEST first_steps.BareMachine first_steps.FetchedRelease APPEND PROPERTY LABELS sources)
 
 # The README's programs and the quickstart programs, in both language modes. The first also compiles every header.
 foreach(way IN ITEMS include_cxx20 include_cxx23 installed_cxx20 installed_cxx23 fetched_cxx20 fetched_cxx23)

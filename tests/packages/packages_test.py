@@ -113,10 +113,11 @@ class Packages(unittest.TestCase):
         asked_for_tools = self.call("cmake", "--install", "build", "--component", "tools", "--prefix", prefix)
         self.assertIn("Not built, so not installed: coterie-quorum", asked_for_tools)
 
-    def test_the_cmake_lines_of_the_readme_keep_a_project_at_cxx20(self):
-        blocks = snippets.FENCE.finditer((ROOT / "README.md").read_text())
-        [cmake_lines] = [block[2] for block in blocks if block[1] == "cmake"]
-        self.copy_of_sources()
+    def test_the_manuals_lines_for_a_copy_keep_a_project_at_cxx20(self):
+        blocks = snippets.FENCE.finditer((ROOT / "docs/install.md").read_text())
+        [cmake_lines] = [block[2] for block in blocks if "add_subdirectory" in block[2]]
+        (self.folder / "third_party").mkdir()
+        self.copy_of_sources().rename(self.folder / "third_party/coterie")
         (self.folder / "CMakeLists.txt").write_text(cmake_lines)
         (self.folder / "main.cpp").write_text(f"{SNIPPET.program.code}static_assert(__cplusplus == 202002L);\n")
         self.call("cmake", "-S", ".", "-B", "built", "-G", "Ninja")
