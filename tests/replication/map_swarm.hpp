@@ -103,7 +103,7 @@ public:
     void run() {
         INFO(setup_);
         const bool is_new_cluster = chance(0.3);
-        for (node& n : nodes_) start(n, is_new_cluster, false);
+        for (node& n : nodes_) start(n, is_new_cluster);
         s_.run(milliseconds(10));
         if (has("loss")) s_.lose_if([this](const auto&) { return counted("loss", chance(0.05)); });
         for (unsigned step = 0; step < 100; ++step) {
@@ -129,6 +129,9 @@ private:
         std::size_t view = 0;  // It learns views in order, and remembers them.
         std::uint64_t starts = 0;
         unsigned drift = 0;  // in percent
+        // Its disk was replaced, and it has not yet copied and synced all its keys.
+        bool is_recovering = false;
+        bool is_restored = false;  // Its disk came from a backup.
         std::optional<typename Disk::backup> backup = std::nullopt;
     };
     /// What a quorum read must return: all of `state`, and each of `values` that no client has replaced.
@@ -178,6 +181,12 @@ private:
         const auto status = s_[n.name].status().copies;
         return status.complete == status.ranges;
     }
+    /// A complete replica may still lack blocked keys, and may have its copies only in memory.
+    [[nodiscard]] bool has_synced_all_keys(const node& n) const {
+        if (!is_complete(n)) return false;
+        const auto status = s_[n.name].status().copies;
+        return status.blocked == 0 && status.unsynced == 0;
+    }
 
     placement::hash_ring any_ring() {
         std::vector<placement::node> members;
@@ -222,18 +231,15 @@ private:
         return o;
     }
 
-    void start(node& n, bool is_new_cluster, bool is_restored) {
+    void start(node& n, bool is_new_cluster = false) {
         auto options = any_options();
         options.copies.is_new_cluster = is_new_cluster;
-        options.copies.is_restored = is_restored;
+        // The manual keeps this option until the node is ready, so also across a crash.
+        options.copies.is_restored = n.is_restored && n.is_recovering;
         ++n.starts;
         // No host carries a node's messages to itself across a restart. A replica relies on that when it takes its own
         // coordinator's word that an update may go ahead without a confirmed time.
-        const auto is_stale = [this, &n](const auto& l) {
-            return l.to == n.name && is_own_update(l);
-        };
-        s_.take(is_stale);
-        std::erase_if(late_, is_stale);
+        lose_in_flight([this, &n](const auto& l) { return l.to == n.name && is_own_update(l); });
         // The boot number is left out, the same for all starts of all nodes, or a count on each node.
         s_.start(n.name, boot_ == 2 ? n.starts : boot_, views_[n.view], options);
         if (is_up(n)) return;
@@ -241,13 +247,23 @@ private:
         if (flipped_ != &n) violate("a store without damage does not open");
         counted("refused disks");
         flipped_ = nullptr;
+        wipe(n, false);
+        start(n);
+    }
+    void wipe(node& n, bool is_restored) {
         s_.wipe(n.name);
-        start(n, false, false);
+        n.is_recovering = true;
+        n.is_restored = is_restored;
+    }
+    void lose_in_flight(const typename cluster::letter_filter& which) {
+        s_.lose_in_flight(which);
+        std::erase_if(late_, which);
     }
 
     void pass(unsigned ms) {
         for (const node& n : nodes_) s_.drift(n.name, std::chrono::microseconds(10 * ms * n.drift));
         s_.run(milliseconds(ms));
+        for (node& n : nodes_) n.is_recovering = n.is_recovering && !has_synced_all_keys(n);
         check_responses();
     }
 
@@ -391,8 +407,10 @@ private:
         if (can_lose_disk() && is_settled() && s_.device(n.name).flip_bit()) flipped_ = &n;
     }
     [[nodiscard]] bool can_lose_disk() const {
-        return flipped_ == nullptr &&
-               std::ranges::all_of(nodes_, [this](const node& m) { return is_complete(m); });
+        const auto has_its_keys = [this](const node& n) {
+            return is_complete(n) && !n.is_recovering;
+        };
+        return flipped_ == nullptr && std::ranges::all_of(nodes_, has_its_keys);
     }
     /// Returns whether the fault could occur.
     bool inject(const std::string& fault, node& n) {
@@ -429,7 +447,7 @@ private:
         } else if (fault == "wrong boot clock") {
             s_.crash(n.name);
             break_clock(n);
-            start(n, false, false);
+            start(n);
         } else if (fault == "drift") {
             n.drift = one_of({0, 1, 50});
         } else if (fault == "suspicion") {
@@ -445,6 +463,12 @@ private:
     /// Corrects all other clocks, and sets this one to 1970, or seconds to years ahead or back.
     void break_clock(const node& n) {
         for (const node& other : nodes_) s_.shift_clock(other.name, {});
+        // A late reading of the clock that was wrong before would make two wrong clocks, and those can agree.
+        const node* const earlier = std::exchange(last_wrong_, &n);
+        if (earlier != nullptr && earlier != &n)
+            lose_in_flight([earlier](const auto& l) {
+                return l.from == earlier->name && l.what.told_time() != nullptr;
+            });
         const std::chrono::seconds error(one_of({3, 3600, 30 * 86'400, 5 * 365 * 86'400}));
         s_.shift_clock(n.name, chance(0.5) ? error : -error);
         if (chance(0.2)) s_.shift_clock(n.name, -s_.wall_now().time_since_epoch());
@@ -456,15 +480,15 @@ private:
             return false;
         }
         if (!can_lose_disk()) return false;
-        s_.wipe(n.name);
+        wipe(n, from_backup);
         if (from_backup) s_.device(n.name).restore(n.backup.value_or(typename Disk::backup()));
         s_.hold_syncs(n.name, false);
-        start(n, false, from_backup);
+        start(n);
         return true;
     }
     void mend(node& n) {
         if constexpr (has_disk_faults) s_.device(n.name).mend();
-        if (!is_up(n)) start(n, false, false);
+        if (!is_up(n)) start(n);
         s_.hold_syncs(n.name, false);
         s_.finish_sync(n.name);
         if (chance(0.5)) s_.heal();
@@ -514,11 +538,13 @@ private:
         for (node& n : nodes_) {
             mend(n);
             s_.shift_clock(n.name, {});
+            n.drift = 0;
         }
         s_.notice();
         pass(2000);
-        // A node keeps a correction of its clock until its next round of probes, 5 s later.
-        if (has_wrong_clock_) pass(5000);
+        // A node keeps a correction of its clock until its next round of probes, 5 s later. Skewed or drifting peers
+        // can have outvoted it too.
+        if (has_wrong_clock_ || !are_clocks_exact()) pass(5000);
         if (!requests_.empty()) violate("a request has no response");
     }
     [[nodiscard]] bool do_replicas_agree() const {
@@ -552,7 +578,7 @@ private:
             check_value(key, read.value, expected_[key]);
             if (s_.write(n.name, std::string("last"), {}).result != replication::outcome::ok)
                 violate("a write fails after healing");
-            if (are_clocks_exact() && s_[n.name].status().copies.clock_error != 0)
+            if (s_[n.name].status().copies.clock_error != 0)
                 violate("a corrected clock is not believed");
             if (s_[n.name].status().requests.under_way != 0) violate("a request never ends");
         }
@@ -580,7 +606,8 @@ private:
     std::array<std::set<std::string>, keys> written_{};
     check::history_of<check::key_value_model> history_;
     std::int64_t instants_ = 0;
-    const node* flipped_ = nullptr;  // Its disk may have a flipped bit.
+    const node* flipped_ = nullptr;     // Its disk may have a flipped bit.
+    const node* last_wrong_ = nullptr;  // It has had the latest wrong clock.
     std::set<std::string> replaced_;
     std::uint64_t writes_ = 0;
 };

@@ -121,6 +121,11 @@ public:
         });
         return taken;
     }
+    /// Loses messages in flight, also those that are held back.
+    void lose_in_flight(const letter_filter& which) {
+        std::erase_if(mail_, which);
+        std::erase_if(held_, which);
+    }
     void lose_if(letter_filter f) { is_lost_ = std::move(f); }
     /// The messages for which `f` holds wait until `release` is called.
     void hold_back(letter_filter f) { is_held_ = std::move(f); }
