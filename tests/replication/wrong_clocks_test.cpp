@@ -267,6 +267,64 @@ TEST_CASE("a node without peers keeps the order of writes by any clock", "[wrong
     }
 }
 
+TEST_CASE("a write is kept if the clock shows the time of an earlier write again",
+          "[wrong_clocks]") {
+    // Equal timestamps are ordered by their values. Several writes in one millisecond raise the logical part.
+    const std::string later = GENERATE("a", "z");
+    const int earlier_writes = GENERATE(1, 3);
+    const bool restarts = GENERATE(false, true);
+    CAPTURE(later, earlier_writes, restarts);
+    clocked_map s({"a"}, 1, with_scans());
+    for (int i = 0; i < earlier_writes; ++i) REQUIRE(s.write("a", "k", "m").result == outcome::ok);
+    s.shift_clock("a", -seconds(1));
+    if (restarts) s.restart("a");
+    REQUIRE(s.write("a", "other", "1").result == outcome::ok);
+    s.run(seconds(1));
+    REQUIRE(s.write("a", "k", later).result == outcome::ok);
+    CHECK(read_text(s, "a") == later);
+}
+
+TEST_CASE("replicas converge after all clocks have shown the time of a write again",
+          "[wrong_clocks]") {
+    clocked_map s({"a", "b"}, 2, with_scans());
+    REQUIRE(s.write("a", "k", "first").result == outcome::ok);
+    for (const char* name : {"a", "b"}) s.shift_clock(name, -seconds(1));
+    REQUIRE(s.write("a", "other", "1").result == outcome::ok);
+    s.run(seconds(1));
+    s.lose_row("b", "k");
+    REQUIRE(s.write("a", "k", "second").result == outcome::ok);
+    CHECK(s.at("a", "k") == s.at("b", "k"));
+    CHECK(read_text(s, "a") == "second");
+}
+
+TEST_CASE("an atomic read on the only node syncs its value beside a later write",
+          "[wrong_clocks]") {
+    clocked_map s({"a"}, 1);
+    REQUIRE(s.write("a", "k", "first", {.is_durable = false}).result == outcome::ok);
+    const auto read = s.begin_read("a", "k", {.is_atomic = true});
+    REQUIRE(s.write("a", "k", "second", {.is_durable = false}).result == outcome::ok);
+    CHECK(s.wait_for(read).result == outcome::ok);
+    s.restart("a");
+    CHECK(read_text(s, "a") != "nothing");
+}
+
+TEST_CASE("an outvoted node follows the corrected clocks of its peers at its next probe",
+          "[wrong_clocks]") {
+    clocked_map s({"a", "b", "c"}, 3, with_scans());
+    for (const char* name : {"a", "b", "c"}) s.shift_clock(name, seconds(2));
+    s.run(seconds(10));
+    boot_with_error(s, "a", seconds(0));
+    s.run(milliseconds(10));
+    REQUIRE(s["a"].status().copies.clock_error == 2000);
+
+    for (const char* name : {"b", "c"}) s.shift_clock(name, seconds(0));
+    s.run(seconds(2));
+    CHECK(s["a"].status().copies.clock_error == 2000);
+    s.run(seconds(5));
+    CHECK(s["a"].status().copies.clock_error == 0);
+    CHECK(s.write("a", "k", "2").result == outcome::ok);
+}
+
 TEST_CASE("a node with a wrong clock joins a ring of one node", "[wrong_clocks]") {
     for (const auto error : clock_errors) {
         CAPTURE(error.count());

@@ -82,6 +82,8 @@ public:
 
     /// Returns a timestamp after `floor` and after all that were observed, or nothing if the time has none.
     [[nodiscard]] std::optional<timestamp> stamp(steady_time now, timestamp floor = {});
+    /// Returns how many timestamps were not later than the one before them. With this count, each timestamp is unique.
+    [[nodiscard]] std::uint64_t setbacks() const noexcept { return setbacks_; }
     /// Makes later timestamps later than this one. Returns: false if it is so far ahead that some clock must be wrong.
     bool observe(timestamp time, steady_time now) {
         const reading r = read(now);
@@ -167,6 +169,8 @@ private:
 
     timestamp last_;        // that was issued or observed
     timestamp last_ahead_;  // that was issued above a floor in the future
+    timestamp previous_;    // that was issued
+    std::uint64_t setbacks_ = 0;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -284,6 +288,8 @@ inline auto cluster_clock::stamp(steady_time now, timestamp floor) -> std::optio
     const std::uint64_t next = std::max(last, floor).word() + 1;
     if (next == 0) return std::nullopt;
     last = std::max(timestamp::from_word(next), timestamp_of(time));
+    if (last <= previous_) ++setbacks_;
+    previous_ = last;
     return last;
 }
 

@@ -67,7 +67,14 @@ void basic_coordinator<Key, Value, Mistakes>::write_back(request& q, output& out
     for (const unsigned slot : (q.now | q.next) - q.holders) {
         if (!is_reachable(q, slot)) continue;
         ++counts_.repairs;
-        send_value(q, slot, {.applied = !q.is_atomic, .durable = q.is_atomic}, {}, out);
+        const wanted_answers answers{.applied = !q.is_atomic, .durable = q.is_atomic};
+        if (clock_->is_alone() && q.ring == view_.number()) {
+            // The only replica has the value, and needs only to sync. It would refuse a value that a later write hides.
+            q.asked.insert(slot);
+            send(q, slot, write_request<Key, Value>{q.key, Value(), answers, {}}, out);
+        } else {
+            send_value(q, slot, answers, {}, out);
+        }
     }
     advance(q, out);
 }

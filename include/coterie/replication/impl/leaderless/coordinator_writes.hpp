@@ -128,7 +128,10 @@ expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     const auto time = clock_->stamp(now, q.latest);
     if (!time.has_value()) return unexpected(not_sent::clock_failed);
-    auto made = Value().apply(update, {.time = *time, .writer = writer_});
+    // A clock that has gone back can repeat a timestamp, and replicas would take two writes with one stamp for the same.
+    auto writer = writer_;
+    writer.incarnation += clock_->setbacks();
+    auto made = Value().apply(update, {.time = *time, .writer = writer});
     if (!made.has_value()) return unexpected(not_sent::refused);
     if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);

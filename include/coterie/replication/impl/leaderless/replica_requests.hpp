@@ -199,9 +199,12 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
         const std::uint64_t token = detail::token_for(identity_, write->key);
         const bool is_handover = (m.request & message::replica_request) != 0;
         // A write that a wrong clock's value hides must not be acknowledged. No peer checks the clock of the only node
-        // of a ring, so there the time of a writer outside the ring may be the right one.
+        // of a ring, so there the time of a writer outside the ring may be the right one. That node's own writes arrive
+        // in order, so only a value from before a step of its clock can hide one.
         auto future = clock_->future(now);
-        if (clock_->is_alone() && !is_only_clock)
+        if (is_only_clock)
+            future = std::min(future, write->value.changed());
+        else if (clock_->is_alone())
             future = std::min(future, detail::cluster_clock::future_of(write->value.changed()));
         if (is_handover || write->answers == wanted_answers()) future = {};
         ask({.action = store_action::merge,
