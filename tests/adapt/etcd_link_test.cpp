@@ -298,6 +298,10 @@ TEST_CASE("Wrong addresses and TLS files are final and say what is wrong") {
     check(https, {other.authorities, own.certificate, own.key}, "not trusted");
     check(https, {own.authorities, other.certificate, other.key}, "client's certificate");
     check(https, {.authorities = own.authorities}, "client's certificate");
+    // The server closes the connection while the client still writes this request, so the write fails before any read.
+    test::etcd_asker unknown(https, {.protocol = {}, .security = {.authorities = own.authorities}});
+    check_refusal(unknown.put("a", std::string(5'000'000, 'a')), store_errc::misconfigured,
+                  "client's certificate");
     // The certificate is for the address of this name, and not for the name.
     check("https://localhost" + https.substr(https.rfind(':')), own, "for another host");
     check(https.substr(https.find('1')), own, "expected https://");

@@ -27,6 +27,7 @@
 #include <coterie/adapt/detail/posix/descriptor.hpp>
 #include <coterie/adapt/http_transport.hpp>
 #include <coterie/core/callback.hpp>
+#include <coterie/core/detail/scope_exit.hpp>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
 #include <openssl/ssl.h>
@@ -80,6 +81,10 @@ private:
     http_kind refuse(std::string reason) {
         last_.is_misconfigured = true;
         return fail(http_kind::unreachable, std::move(reason));
+    }
+    detail::openssl_error take_tls_error(const httplib::Result& failed) {
+        detail::read_late_tls_alert(socket_.get());
+        return detail::take_tls_error(detail::tls_code_of(failed));
     }
     http_kind diagnose(const httplib::Result& result);
     [[nodiscard]] bool wants_other_scheme();
@@ -182,6 +187,7 @@ inline http_kind httplib_transport::post(const http_message& request,
     };
     const detail::without_broken_pipe guard;
     detail::clear_tls_errors();
+    const coterie::detail::scope_exit clear_afterwards([] { detail::clear_tls_errors(); });
     const httplib::Result result = client_->send(r);
     if (result) last_.status = result->status;
     has_answered_ = has_answered_ || last_.status != 0;
@@ -193,7 +199,7 @@ inline http_kind httplib_transport::post(const http_message& request,
 inline http_kind httplib_transport::diagnose(const httplib::Result& result) {
     using httplib::Error;
     const Error error = result.error();
-    const detail::openssl_error tls = detail::take_tls_error(detail::tls_code_of(result));
+    const detail::openssl_error tls = take_tls_error(result);
     if (error == Error::Connection || error == Error::ConnectionTimeout)
         return fail(http_kind::unreachable, "cannot connect");
     if (error == Error::SSLLoadingCerts)
@@ -240,8 +246,7 @@ inline bool httplib_transport::wants_other_scheme() {
     prepare(secure);
     detail::record_tls_alerts(secure);
     const httplib::Result result = secure.Head("/version");
-    return result || detail::is_untrusted(result.error()) ||
-           detail::take_tls_error(detail::tls_code_of(result)).is_refusal;
+    return result || detail::is_untrusted(result.error()) || take_tls_error(result).is_refusal;
 #else
     return false;
 #endif

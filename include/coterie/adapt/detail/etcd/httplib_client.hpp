@@ -29,7 +29,6 @@
 #include <coterie/core/detail/platform.hpp>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/types.h>
 #endif
@@ -133,11 +132,6 @@ inline ssize_t httplib_stream::write(const char* data, std::size_t size) {
         int put = 0;
         do put = SSL_write(secure_, data, static_cast<int>(std::min<std::size_t>(size, INT_MAX)));
         while (put <= 0 && wants_more(put));
-        if (put <= 0) {
-            // With TLS 1.3 a server refuses the client's certificate after the handshake. Its alert says why.
-            ERR_clear_error();
-            SSL_read(secure_, buffer_.data(), 1);
-        }
         return put;
     }
 #endif

@@ -9,6 +9,7 @@
 #include <coterie/core/detail/platform.hpp>
 
 #ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+#include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/types.h>
@@ -16,6 +17,7 @@
 #include <openssl/x509_vfy.h>
 
 #include <system_error>
+#include <utility>
 #endif
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
@@ -29,6 +31,8 @@ struct openssl_error {
 
 /// The last alert that a peer has sent to this thread, or 0.
 COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local int tls_alert = 0;
+/// A reference to the connection whose handshake this thread has just finished, or null. It outlives the library's own.
+COTERIE_DETAIL_PROCESS_WIDE inline constinit thread_local SSL* new_tls_connection = nullptr;
 
 /// Returns OpenSSL's context of a client, or null if the client is not valid.
 template <class Client>
@@ -45,14 +49,31 @@ template <class Client>
 void record_tls_alerts(Client& client) {
     SSL_CTX* const context = openssl_context_of(client);
     if (context == nullptr) return;
-    SSL_CTX_set_info_callback(context, [](const SSL*, int where, int what) {
+    SSL_CTX_set_info_callback(context, [](const SSL* connection, int where, int what) {
         if (where == SSL_CB_READ_ALERT) tls_alert = what & 0xFF;
+        if (where != SSL_CB_HANDSHAKE_DONE) return;
+        // OpenSSL passes its own object, which is not const.
+        SSL* const kept = const_cast<SSL*>(connection);
+        if (SSL_up_ref(kept) == 1) SSL_free(std::exchange(new_tls_connection, kept));
     });
 }
 
+/// Reads an alert that is still in the socket of a failed request. A server that refuses the client closes the connection.
+/// The write of the request can then fail, and the library gives up without a read. `socket` is a copy of its descriptor.
+inline void read_late_tls_alert(int socket) {
+    if (new_tls_connection == nullptr || tls_alert != 0) return;
+    ERR_set_mark();
+    char byte = 0;
+    if (::fcntl(socket, F_SETFL, O_NONBLOCK) == 0 && SSL_set_fd(new_tls_connection, socket) == 1)
+        SSL_read(new_tls_connection, &byte, 1);
+    ERR_pop_to_mark();
+}
+
+/// Call it before and after each request.
 inline void clear_tls_errors() {
     ERR_clear_error();
     tls_alert = 0;
+    SSL_free(std::exchange(new_tls_connection, nullptr));
 }
 
 /// Returns the first error, which is the cause of the others, and empties the queue. `taken` has left it already.
@@ -61,11 +82,16 @@ inline openssl_error take_tls_error(unsigned long taken = 0) {
     const unsigned long code = taken != 0 ? taken : ERR_get_error();
     clear_tls_errors();
     // The alerts from "handshake failure" on are about the handshake. The earlier ones are about damaged records.
-    const bool is_refusal = alert >= SSL_AD_HANDSHAKE_FAILURE && alert != SSL_AD_INTERNAL_ERROR;
+    if (alert >= SSL_AD_HANDSHAKE_FAILURE && alert != SSL_AD_INTERNAL_ERROR) {
+        // The alert is the cause, whereas the queue may hold only its effects.
+        const char* const text =
+            ERR_reason_error_string(ERR_PACK(ERR_LIB_SSL, 0, SSL_AD_REASON_OFFSET + alert));
+        return {text != nullptr ? text : SSL_alert_desc_string_long(alert), true};
+    }
     if (ERR_GET_LIB(code) == ERR_LIB_SYS)
-        return {std::generic_category().message(ERR_GET_REASON(code)), is_refusal};
-    if (const char* const text = ERR_reason_error_string(code)) return {text, is_refusal};
-    return is_refusal ? openssl_error{SSL_alert_desc_string_long(alert), true} : openssl_error{};
+        return {std::generic_category().message(ERR_GET_REASON(code))};
+    const char* const text = ERR_reason_error_string(code);
+    return text != nullptr ? openssl_error{text} : openssl_error{};
 }
 
 /// Returns why a certificate was not accepted. With a valid chain, it was made for another host.
@@ -83,6 +109,7 @@ std::string tls_verdict(const Client& client, const Result& failed) {
 
 #else
 
+inline void read_late_tls_alert(int /*socket*/) {}
 inline void clear_tls_errors() {}
 inline openssl_error take_tls_error(unsigned long /*taken*/ = 0) { return {}; }
 
