@@ -5,7 +5,10 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <ctime>
 #include <thread>
+
+#include <coterie/core/detail/platform.hpp>
 
 #include "core/child.hpp"
 #include "support/catch.hpp"
@@ -142,33 +145,47 @@ TEST_CASE("the machine's clocks are the standard library's") {
     CHECK(system_clock::now() < wall(std::chrono::seconds(4'102'444'800)));
 }
 
-TEST_CASE(
-    "the coarse clock is never ahead, follows the precise one tick by tick, and stays near it") {
+TEST_CASE("the coarse clock is never ahead, and reaches each time that the precise one has shown") {
     const auto resolution = coarse_clock::resolution();
     REQUIRE(resolution > 0ns);
     CHECK(resolution <= 20ms);
-    // The ticks of a busy virtual machine come late, so no single read need be near. But over several
-    // ticks some read comes just after one. A step of the wall clock during the test may break a single
-    // pair of reads, but not two.
+    // A step of the wall clock during the test may break a single pair of reads, but not two.
     int ahead = 0;
-    int ticks = 0;
-    auto least_lag = std::chrono::nanoseconds::max();
-    wall_time last = coarse_clock::now();
-    for (const auto give_up = steady_clock::now() + 60s;
-         ticks < 10 && steady_clock::now() < give_up;) {
-        const wall_time before = system_clock::now();
-        const wall_time coarse = coarse_clock::now();
-        if (coarse_clock::precise_now() < coarse) ++ahead;
-        const wall_time after = system_clock::now();
-        if (coarse > after) ++ahead;
-        if (before - coarse < least_lag) least_lag = before - coarse;
-        if (coarse != last) ++ticks;
-        last = coarse;
+    const auto give_up = steady_clock::now() + 60s;
+    for (int tick = 0; tick < 10; ++tick) {
+        const wall_time shown = system_clock::now();
+        wall_time coarse;
+        while (coarse <= shown && steady_clock::now() < give_up) {
+            coarse = coarse_clock::now();
+            if (coarse > coarse_clock::precise_now()) ++ahead;
+            if (coarse > system_clock::now()) ++ahead;
+        }
+        REQUIRE(coarse > shown);
     }
     CHECK(ahead <= 1);
-    CHECK(ticks == 10);
-    CHECK(least_lag <= resolution);
 }
+
+#if COTERIE_DETAIL_LINUX
+// How late the kernel's ticks come depends on the load. The library must add nothing to that.
+TEST_CASE("the coarse clock has the time and the resolution of the kernel's") {
+    // NOLINTBEGIN(misc-include-cleaner): <ctime> has these
+    const auto ask_kernel = [](auto call) {
+        timespec t{};
+        REQUIRE(call(CLOCK_REALTIME_COARSE, &t) == 0);
+        return std::chrono::seconds(t.tv_sec) + std::chrono::nanoseconds(t.tv_nsec);
+    };
+    CHECK(coarse_clock::resolution() == ask_kernel(::clock_getres));
+    int outside = 0;
+    for (int i = 0; i < 1000; ++i) {
+        const wall_time before(ask_kernel(::clock_gettime));
+        const wall_time coarse = coarse_clock::now();
+        const wall_time after(ask_kernel(::clock_gettime));
+        if (coarse < before || after < coarse) ++outside;
+    }
+    // NOLINTEND(misc-include-cleaner)
+    CHECK(outside <= 1);  // The wall clock may step back once.
+}
+#endif
 
 TEST_CASE("a manual clock starts at the epoch, or where it is told to") {
     CHECK(manual_clock().now() == wall(0ns));
