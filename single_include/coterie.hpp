@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 //
-// coterie 0.4.0: the headers in one file, for Compiler Explorer and quick trials.
+// coterie 0.5.0: the headers in one file, for Compiler Explorer and quick trials.
 // python3 tools/amalgamate.py makes this file from include/coterie. Do not edit it.
 //
 // It holds what <coterie/coterie.hpp> holds, and print.hpp, with_retry.hpp and retry_on.hpp of adapt/ unless
@@ -42,8 +42,8 @@
 
 #if !defined(COTERIE_SINGLE_INCLUDE_ONLY) && __has_include(<coterie/coterie.hpp>)
 #include <coterie/coterie.hpp>
-#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 4 || COTERIE_VERSION_PATCH != 0
-#error "The single header is coterie 0.4.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
+#if COTERIE_VERSION_MAJOR != 0 || COTERIE_VERSION_MINOR != 5 || COTERIE_VERSION_PATCH != 0
+#error "The single header is coterie 0.5.0, but <coterie/coterie.hpp> is on the include path in another version. Use one of the two. Or define COTERIE_SINGLE_INCLUDE_ONLY, and include no <coterie/...> header."
 #endif
 #if !defined(COTERIE_WITHOUT_ADAPT)
 #include <coterie/adapt/print.hpp>
@@ -31928,7 +31928,7 @@ using atomic_watched_breaker =
 
 // <coterie/version.hpp>
 #define COTERIE_VERSION_MAJOR 0
-#define COTERIE_VERSION_MINOR 4
+#define COTERIE_VERSION_MINOR 5
 #define COTERIE_VERSION_PATCH 0
 
 #define COTERIE_DETAIL_QUOTE_(x) #x
@@ -71497,6 +71497,8 @@ public:
 
     [[nodiscard]] std::optional<timestamp> stamp(steady_time now, timestamp floor = {});
 
+    [[nodiscard]] std::uint64_t setbacks() const noexcept { return setbacks_; }
+
     bool observe(timestamp time, steady_time now) {
         const reading r = read(now);
 
@@ -71579,6 +71581,8 @@ private:
 
     timestamp last_;
     timestamp last_ahead_;
+    timestamp previous_;
+    std::uint64_t setbacks_ = 0;
 };
 
 inline void cluster_clock::set_view(const std::string& self, const ring_view& view) {
@@ -71693,6 +71697,8 @@ inline auto cluster_clock::stamp(steady_time now, timestamp floor) -> std::optio
     const std::uint64_t next = std::max(last, floor).word() + 1;
     if (next == 0) return std::nullopt;
     last = std::max(timestamp::from_word(next), timestamp_of(time));
+    if (last <= previous_) ++setbacks_;
+    previous_ = last;
     return last;
 }
 
@@ -79007,7 +79013,14 @@ void basic_coordinator<Key, Value, Mistakes>::write_back(request& q, output& out
     for (const unsigned slot : (q.now | q.next) - q.holders) {
         if (!is_reachable(q, slot)) continue;
         ++counts_.repairs;
-        send_value(q, slot, {.applied = !q.is_atomic, .durable = q.is_atomic}, {}, out);
+        const wanted_answers answers{.applied = !q.is_atomic, .durable = q.is_atomic};
+        if (clock_->is_alone() && q.ring == view_.number()) {
+
+            q.asked.insert(slot);
+            send(q, slot, write_request<Key, Value>{q.key, Value(), answers, {}}, out);
+        } else {
+            send_value(q, slot, answers, {}, out);
+        }
     }
     advance(q, out);
 }
@@ -79922,7 +79935,10 @@ expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
     request& q, const typename Value::update& update, steady_time now, output& out) {
     const auto time = clock_->stamp(now, q.latest);
     if (!time.has_value()) return unexpected(not_sent::clock_failed);
-    auto made = Value().apply(update, {.time = *time, .writer = writer_});
+
+    auto writer = writer_;
+    writer.incarnation += clock_->setbacks();
+    auto made = Value().apply(update, {.time = *time, .writer = writer});
     if (!made.has_value()) return unexpected(not_sent::refused);
     if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);
@@ -81291,7 +81307,9 @@ void basic_replica<Key, Value, Mistakes>::handle(const address& from, const mess
         const bool is_handover = (m.request & message::replica_request) != 0;
 
         auto future = clock_->future(now);
-        if (clock_->is_alone() && !is_only_clock)
+        if (is_only_clock)
+            future = std::min(future, write->value.changed());
+        else if (clock_->is_alone())
             future = std::min(future, detail::cluster_clock::future_of(write->value.changed()));
         if (is_handover || write->answers == wanted_answers()) future = {};
         ask({.action = store_action::merge,
