@@ -10,7 +10,6 @@
 #include <initializer_list>
 #include <stdexcept>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <coterie/consensus/raft_options.hpp>
@@ -46,9 +45,9 @@ using ticket_replicator = replication::replicator<tickets>;
 class ticket_node : public folder_host {
 public:
     ticket_node(const std::filesystem::path& folder, const std::string& name, std::uint64_t boot,
-                replication::replicator_options options)
+                const replication::replicator_options& options)
         : folder_host(folder, name, boot),
-          hosted_(add("tickets", ticket_replicator(std::move(options))).value()) {}
+          hosted_(add("tickets", ticket_replicator(options)).value()) {}
 
     [[nodiscard]] hosted<ticket_replicator>& shared() { return *hosted_; }
     /// Returns how many tickets this start of the node may sell.

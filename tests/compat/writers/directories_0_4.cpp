@@ -28,6 +28,7 @@
 #include "compat/ledger_backups.hpp"
 #include "compat/library_cluster.hpp"
 #include "compat/library_values.hpp"
+#include "compat/sqlite_ledger.hpp"
 #include "compat/writers/store_batches.hpp"
 
 namespace {
