@@ -30,6 +30,8 @@
 #include "replication/replicator_cluster.hpp"
 #include "support/catch.hpp"
 
+using Catch::Matchers::EndsWith;
+
 namespace {
 
 using namespace coterie;
@@ -75,8 +77,6 @@ std::string readiness(sim::world& world, trace::node_id id, seconds timeout = se
     REQUIRE(world.run_until([&] { return !text.empty(); }, 2 * timeout));
     return text;
 }
-
-#define CHECK_ENDS(text, end) CHECK_THAT(text, Catch::Matchers::EndsWith(end))
 
 struct swim_shops : shop_cluster {
     explicit swim_shops(bool is_durable = true) : shop_cluster(0, {.is_durable = is_durable}) {
@@ -142,11 +142,11 @@ TEST_CASE("a leaving map node gives its hints to the live replicas, or reports t
     c.write_all("a");
     REQUIRE(c.store_of("a").hint_bytes > 0);
     SECTION("connected") {
-        CHECK_ENDS(leave(c.world, {0}), "this node is a member, as far as it knows");
+        CHECK_THAT(leave(c.world, {0}), EndsWith("this node is a member, as far as it knows"));
     }
     SECTION("cut off") {
         c.isolate({"a"});
-        CHECK_ENDS(leave(c.world, {0}), "keys for other nodes are not handed off");
+        CHECK_THAT(leave(c.world, {0}), EndsWith("keys for other nodes are not handed off"));
     }
 }
 
@@ -160,20 +160,20 @@ TEST_CASE("while no two clocks agree, a map node is not ready, keeps its hints, 
         c.world.step_clock(id, seconds(2 * id));
         c.world.restart(id);
     }
-    CHECK_ENDS(readiness(c.world, 0), "no peer's wall clock agrees with this node's");
-    CHECK_ENDS(leave(c.world, {0}), "no peer's wall clock agrees with this node's");
+    CHECK_THAT(readiness(c.world, 0), EndsWith("no peer's wall clock agrees with this node's"));
+    CHECK_THAT(leave(c.world, {0}), EndsWith("no peer's wall clock agrees with this node's"));
 
     c.start("a");
     for (trace::node_id id = 0; id < 4; ++id) c.world.set_clock(id, c.world.wall_now());
     CHECK(readiness(c.world, 0) == "ready");
     c.write_all("a");
-    CHECK_ENDS(leave(c.world, {0}), "this node is a member, as far as it knows");
+    CHECK_THAT(leave(c.world, {0}), EndsWith("this node is a member, as far as it knows"));
 }
 
 TEST_CASE("a map node leaves only after its removal from the ring") {
     clustered_world c({"a", "b", "c"}, GENERATE(1U, 2U));
     c.write_all("a");
-    CHECK_ENDS(leave(c.world, {2}), "this node is a member, as far as it knows");
+    CHECK_THAT(leave(c.world, {2}), EndsWith("this node is a member, as far as it knows"));
     c.start("c");
     REQUIRE(c.change("a", {"a", "b"}));
     c.world.run_for(milliseconds(50));
@@ -190,13 +190,13 @@ TEST_CASE("a map node is ready with its ranges, a working store and a quorum") {
         c.crash("b");
         CHECK(readiness(c.world, 0, seconds(1)) == "ready");
         c.crash("c");
-        CHECK_ENDS(readiness(c.world, 0), "no response from b");
+        CHECK_THAT(readiness(c.world, 0), EndsWith("no response from b"));
     }
     SECTION("a new disk") {
         c.crash("b");
         c.wipe("a");
         c.start("a");
-        CHECK_ENDS(readiness(c.world, 0), "the vote of b");
+        CHECK_THAT(readiness(c.world, 0), EndsWith("the vote of b"));
         c["a"].accept_loss("b");
         CHECK(readiness(c.world, 0) == "ready");
         CHECK(c.store_of("a").keys == clustered_world::key_count);
@@ -206,7 +206,7 @@ TEST_CASE("a map node is ready with its ranges, a working store and a quorum") {
         const auto working = disk.profile();
         disk.set_profile({.capacity = 0});
         c.write_all("b");
-        CHECK_ENDS(readiness(c.world, 0), "the store is full or has failed");
+        CHECK_THAT(readiness(c.world, 0), EndsWith("the store is full or has failed"));
         disk.set_profile(working);
         CHECK(readiness(c.world, 0) == "ready");
     }
@@ -224,7 +224,7 @@ TEST_CASE("a disk that was full during a change of the ring does not count as a 
     c.start_load(milliseconds(10));
     c.world.run_for(seconds(1));
     c.stop_load();
-    CHECK_ENDS(readiness(c.world, 0), "the store is full or has failed");
+    CHECK_THAT(readiness(c.world, 0), EndsWith("the store is full or has failed"));
     disk.set_profile({});
     c.world.run_for(seconds(10));
     c.start("a");
@@ -253,7 +253,7 @@ TEST_CASE("the last replicator cannot leave with the value") {
     c.update(0, add_item(1), 3);
     CHECK(leave(c.world, {0}).empty());
     CHECK(leave(c.world, {1}).empty());
-    CHECK_ENDS(leave(c.world, {2}), "no peer that stays has acknowledged the value");
+    CHECK_THAT(leave(c.world, {2}), EndsWith("no peer that stays has acknowledged the value"));
 }
 
 TEST_CASE("a whole cluster of replicators stops quickly") {
@@ -285,13 +285,13 @@ TEST_CASE("replicators do not leave with updates that the remaining node lacks")
     c.world.partition({{2}});
     c.world.run_for(minutes(1));
     c.update(0, add_item(1), 2);
-    SECTION("two at once") { CHECK_ENDS(leave(c.world, {0, 1}), "n2 may lack updates"); }
+    SECTION("two at once") { CHECK_THAT(leave(c.world, {0, 1}), EndsWith("n2 may lack updates")); }
     SECTION("in turn, and again after a restart") {
         CHECK(leave(c.world, {0}).empty());
-        CHECK_ENDS(leave(c.world, {1}), "n2 may lack updates");
+        CHECK_THAT(leave(c.world, {1}), EndsWith("n2 may lack updates"));
         c.world.restart(1);
         c.settle();
-        CHECK_ENDS(leave(c.world, {1}), "may lack updates");
+        CHECK_THAT(leave(c.world, {1}), EndsWith("may lack updates"));
     }
     c.world.heal();
     c.world.restart(1);
@@ -320,7 +320,7 @@ TEST_CASE("new replicators do not make each other ready") {
     }
     SECTION("the operator gives up on the contacts") {
         for (const char* name : {"n0", "n1"}) c.at(3).remove_peer(name);
-        CHECK_ENDS(readiness(c.world, 3), "a node that n4 knows, or for remove_peer");
+        CHECK_THAT(readiness(c.world, 3), EndsWith("a node that n4 knows, or for remove_peer"));
         for (const char* name : {"n0", "n1"}) c.at(4).remove_peer(name);
         CHECK(readiness(c.world, 3) == "ready");
     }
@@ -348,7 +348,7 @@ TEST_CASE("the last replica of an anti_entropy cannot leave") {
     SECTION("it has no peer") {
         c.first().call([](auto& e, steady_time, auto&) { e.remove_peer("b"); });
     }
-    CHECK_ENDS(leave(c.world, leaving), "no peer that stays has acknowledged the value");
+    CHECK_THAT(leave(c.world, leaving), EndsWith("no peer that stays has acknowledged the value"));
 }
 
 TEST_CASE("an anti_entropy's leave keeps the value while its peer crashes, restarts or leaves") {
