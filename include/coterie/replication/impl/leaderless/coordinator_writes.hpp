@@ -129,9 +129,9 @@ expected<void, not_sent> basic_coordinator<Key, Value, Mistakes>::make_write(
     const auto time = clock_->stamp(now, q.latest);
     if (!time.has_value()) return unexpected(not_sent::clock_failed);
     // A clock that has gone back can repeat a timestamp, and replicas would take two writes with one stamp for the same.
-    auto writer = writer_;
-    writer.incarnation += clock_->setbacks();
-    auto made = Value().apply(update, {.time = *time, .writer = writer});
+    auto author = writer_;
+    author.incarnation += clock_->setbacks();
+    auto made = Value().apply(update, {.time = *time, .writer = author});
     if (!made.has_value()) return unexpected(not_sent::refused);
     if (const auto fits = check_payload(q.key, *made); !fits.has_value()) return fits;
     q.value = *std::move(made);
