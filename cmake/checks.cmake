@@ -298,7 +298,7 @@ endif()
 set_tests_properties(consumer.find_package PROPERTIES FIXTURES_REQUIRED installed)
 file(MAKE_DIRECTORY ${built})
 
-# The manual's first steps. Hiding each library in turn takes minutes, so that class runs only nightly.
+# The manual's first steps. Hiding each library in turn takes a minute, so that class runs only nightly.
 foreach(class IN ITEMS BareMachine FetchedRelease OneLibraryMissing)
     coterie_add_check(
         first_steps.${class} ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/support/run_unittest.py

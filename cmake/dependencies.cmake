@@ -87,7 +87,16 @@ endif()
 # A consumer names components in COTERIE_COMPONENTS, as it would in find_package.
 set(requested ${COTERIE_COMPONENTS})
 if(programs)
-    list(APPEND requested abseil grpc pqxx protobuf)
+    list(APPEND requested abseil pqxx protobuf)
+    # gRPC's package stops CMake if a library that it links is missing, and so would stop the installation of the headers.
+    coterie_find_abseil()
+    find_package(ZLIB QUIET)
+    if(PKG_CONFIG_FOUND)
+        find_package(OpenSSL QUIET)
+    endif()
+    if(TARGET absl::statusor AND TARGET ZLIB::ZLIB AND TARGET OpenSSL::SSL)
+        list(APPEND requested grpc)
+    endif()
 endif()
 coterie_find_on_request(requested)
 

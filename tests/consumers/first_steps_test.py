@@ -112,7 +112,7 @@ class OneLibraryMissing(FirstStep):
         "Google Benchmark": (without_package("benchmark"), {"benchmarks"}),
         "Python 3": (without_package("Python3"), {"tests", "benchmarks"}),
     }
-    OPTIONAL_PACKAGES = "absl", "gRPC", "GTest", "PkgConfig", "Protobuf", "rapidcheck", "ZLIB"
+    OPTIONAL_PACKAGES = "absl", "gRPC", "GTest", "OpenSSL", "PkgConfig", "Protobuf", "rapidcheck", "ZLIB"
     OPTIONAL_PATHS = "ASIO_INCLUDE_DIR", "COTERIE_BOOST_ASIO_DIR", "ZOOKEEPER_INCLUDE_DIR"
     OPTIONAL_MODULES = "cpp-httplib", "libmemcached", "libpqxx", "libsodium", "openssl", "sqlite3"
 
