@@ -77,5 +77,7 @@ int main(int argc, char** argv) {
 
     std::fprintf(stderr, "COTERIE_TEST_SEED=%s\n", text.c_str());
     if (session.run() != 0) return 1;  // Catch2 returns the number of failures, which could be 77.
-    return coterie::test::has_skipped() ? coterie::test::skipped_status : 0;
+    if (!coterie::test::has_skipped()) return 0;
+    std::puts("Skipped, not passed: each case that has printed SKIPPED above.");
+    return coterie::test::skipped_status;
 }
