@@ -12,6 +12,7 @@
 #include <coterie/replication/basic_coordinator.hpp>
 #include <coterie/replication/requirement.hpp>
 #include <coterie/replication/store_event.hpp>
+#include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
