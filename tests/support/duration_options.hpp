@@ -74,6 +74,8 @@ void check_duration(const Options& options, Time& field, std::string_view path,
     for (const auto wrapped : overflowed_maxima<decltype(field - Time())>()) {
         field = Time(wrapped);
         check_duration_message(options.find_bad(), path, "coterie::no_limit");
+        if (takes_no_limit)
+            check_duration_message(options.find_bad(), path, "held in a coarser unit");
     }
 }
 

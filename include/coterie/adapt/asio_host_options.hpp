@@ -17,6 +17,7 @@
 #include <coterie/adapt/detail/names/address_text.hpp>
 #include <coterie/adapt/introduction.hpp>
 #include <coterie/adapt/tls_context.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/group_commit.hpp>
 #include <coterie/core/host.hpp>
@@ -174,6 +175,16 @@ struct bad_host_option {
     const char* within = "";
 };
 
+inline const char* find_overflow(const asio_host_options& o) noexcept {
+    using coterie::detail::is_overflowed;
+    if (is_overflowed(o.connect_timeout)) return "connect_timeout" COTERIE_DETAIL_OVERFLOWED;
+    if (is_overflowed(o.message_timeout)) return "message_timeout" COTERIE_DETAIL_OVERFLOWED;
+    if (is_overflowed(o.silence)) return "silence" COTERIE_DETAIL_OVERFLOWED;
+    if (const char* const bad = o.reconnect.find_bad())
+        COTERIE_DETAIL_REFUSE_OVERFLOW_IN(reconnect, bad);
+    return nullptr;
+}
+
 inline bad_host_option find_bad_option(const asio_host_options& o) {
     const auto is_name = [](const std::string& s) {
         return !s.empty() && s.size() <= max_session_name;
@@ -209,6 +220,7 @@ inline bad_host_option find_bad_option(const asio_host_options& o) {
     if (o.max_connections == 0) return {"max_connections: expected at least 1"};
     if (o.disk_threads == 0) return {"disk_threads: expected at least 1"};
     if (o.max_calls == 0) return {"max_calls: expected at least 1"};
+    if (const char* const bad = find_overflow(o)) return {bad};
     constexpr std::chrono::milliseconds least(1);
     if (o.connect_timeout < least) return {"connect_timeout: expected 1 ms to coterie::no_limit"};
     if (o.message_timeout < least) return {"message_timeout: expected 1 ms to coterie::no_limit"};

@@ -17,6 +17,7 @@
 #include <concepts>
 #include <cstdint>
 #include <ratio>
+#include <string_view>  // IWYU pragma: keep (a macro uses it)
 #include <type_traits>
 #include <utility>
 
@@ -68,8 +69,9 @@ struct no_limit_t {
 
 /// Means "no limit", "never" or "for ever" in an option or a timeout: `{.max_wait = coterie::no_limit}`.
 ///
-/// Do not write `seconds::max()` in an option. It overflows to -1 s as nanoseconds, so `find_bad()` refuses -1 of each
-/// unit that is coarser than the option's. A few options must be finite, and their `find_bad()` says why.
+/// Hold it in nanoseconds. In a `seconds`, as after `timeout.value_or(no_limit)`, it is `seconds::max()`. That overflows
+/// to -1 s as nanoseconds, so `find_bad()` refuses -1 of each unit that is coarser than the option's. A few options must
+/// be finite, and their `find_bad()` says why.
 inline constexpr no_limit_t no_limit{};
 
 /// A parameter that takes a duration of any integral unit.
@@ -322,6 +324,12 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 
 namespace detail {
 
+/// Whether a clock is known to show the machine's time. Any other may be a test's.
+template <class Clock>
+inline constexpr bool shows_machine_time =
+    std::is_same_v<Clock, system_clock> || std::is_same_v<Clock, coarse_clock> ||
+    std::is_same_v<Clock, std::chrono::system_clock>;
+
 /// Returns whether the maximum of one of `Units` wraps to `d`. Standard libraries differ in the widths of the units.
 template <class... Units, class Rep, class Period>
 constexpr bool is_wrapped_maximum_of(std::chrono::duration<Rep, Period> d) noexcept {
@@ -363,10 +371,19 @@ constexpr std::chrono::nanoseconds saturating_product(std::chrono::nanoseconds d
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI
 
-// In find_bad(), returns a message if a duration option holds an overflowed maximum.
-#define COTERIE_DETAIL_REFUSE_OVERFLOW(field)    \
-    if (::coterie::detail::is_overflowed(field)) \
-    return #field ": expected coterie::no_limit, not the negative value that max() overflows to"
+// The end of the message for a duration option that holds an overflowed maximum.
+#define COTERIE_DETAIL_OVERFLOWED                                                       \
+    ": expected a time, but coterie::no_limit or max() was held in a coarser unit and " \
+    "overflowed; hold it in std::chrono::nanoseconds, or in the option's own type"
+
+// In find_bad(), returns that message for such an option.
+#define COTERIE_DETAIL_REFUSE_OVERFLOW(field) \
+    if (::coterie::detail::is_overflowed(field)) return #field COTERIE_DETAIL_OVERFLOWED
+
+// Does the same for a member with options of its own, whose find_bad() has returned `message`.
+#define COTERIE_DETAIL_REFUSE_OVERFLOW_IN(member, message)                \
+    if (::std::string_view(message).ends_with(COTERIE_DETAIL_OVERFLOWED)) \
+    return #member COTERIE_DETAIL_OVERFLOWED
 
 // Does the same for an option that must be finite, and also refuses no_limit.
 #define COTERIE_DETAIL_REFUSE_NO_LIMIT(field, reason)                              \

@@ -35,8 +35,10 @@ struct throttle_options {
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (!(k >= 1)) return "k: expected at least 1";
-        if (window.find_bad() != nullptr)
+        if (const char* const bad = window.find_bad()) {
+            COTERIE_DETAIL_REFUSE_OVERFLOW_IN(window, bad);
             return "window: expected a length from 1 s to coterie::no_limit";
+        }
         return nullptr;
     }
 };

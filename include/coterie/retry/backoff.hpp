@@ -21,6 +21,7 @@
 #include <cstdint>
 
 #include <coterie/core/assert.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/detail/unfused.hpp>
 #include <coterie/core/random.hpp>
@@ -271,11 +272,12 @@ constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
 constexpr const char* find_bad_range(std::chrono::nanoseconds base,
                                      std::chrono::nanoseconds cap) noexcept {
     if (base.count() > 0 && base <= cap) return nullptr;
-    if (base_of(base, cap).count() <= 0)
-        return "base: expected a backoff above 0, up to coterie::no_limit";
-    if (cap_of(base, cap) < base_of(base, cap))
-        return "cap: expected a backoff from base to coterie::no_limit";
-    return nullptr;
+    const bool has_valid_base = base_of(base, cap).count() > 0;
+    if (has_valid_base && base_of(base, cap) <= cap_of(base, cap)) return nullptr;
+    COTERIE_DETAIL_REFUSE_OVERFLOW(base);
+    COTERIE_DETAIL_REFUSE_OVERFLOW(cap);
+    if (!has_valid_base) return "base: expected a backoff above 0, up to coterie::no_limit";
+    return "cap: expected a backoff from base to coterie::no_limit";
 }
 
 /// `units` nanoseconds to the nearest, at most `cap`. Requires: units >= 0.
@@ -315,12 +317,16 @@ constexpr std::chrono::nanoseconds proportional_jitter::lowest(
 
 template <jitter Jitter>
 constexpr const char* constant_backoff<Jitter>::find_bad() const noexcept {
+    COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
     if (delay.count() < 0) return "delay: expected a backoff from 0 to coterie::no_limit";
     return detail::find_bad_in(jitter);
 }
 
 template <jitter Jitter>
 constexpr const char* linear_backoff<Jitter>::find_bad() const noexcept {
+    COTERIE_DETAIL_REFUSE_OVERFLOW(base);
+    COTERIE_DETAIL_REFUSE_OVERFLOW(step);
+    if (cap != automatic) COTERIE_DETAIL_REFUSE_OVERFLOW(cap);
     if (base.count() < 0) return "base: expected a backoff from 0 to coterie::no_limit";
     if (step.count() < 0) return "step: expected a backoff step from 0 to coterie::no_limit";
     if (cap < base && cap != automatic)

@@ -58,7 +58,8 @@ struct breaker_options {
         COTERIE_DETAIL_REFUSE_OVERFLOW(slow_after);
         COTERIE_DETAIL_REFUSE_OVERFLOW(open_for);
         COTERIE_DETAIL_REFUSE_OVERFLOW(probe_lease);
-        if (window.find_bad() != nullptr) {
+        if (const char* const bad = window.find_bad()) {
+            COTERIE_DETAIL_REFUSE_OVERFLOW_IN(window, bad);
             return "window: expected 1 to 1000000 calls, or a length from 1 s to coterie::no_limit";
         }
         if (!(0 < failure_rate && failure_rate <= 1)) {

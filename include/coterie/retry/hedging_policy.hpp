@@ -45,6 +45,8 @@ struct hedging_policy {
 
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_retry_after);
         if (delay.count() < 0) return "delay: expected 0 to coterie::no_limit";
         if (max_attempts == 0) return "max_attempts: expected at least 1";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";

@@ -112,10 +112,17 @@ struct retry_policy {
     /// Returns a message that names an invalid option, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(min_attempt_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_retry_after_excess);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(total_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(attempt_timeout);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_retry_after);
+        if (healthy_after != automatic) COTERIE_DETAIL_REFUSE_OVERFLOW(healthy_after);
         // A single attempt never asks a backoff.
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
-            if (detail::find_bad_in(throttled) != nullptr && !detail::follows_backoff(*this)) {
+            const char* const bad_throttled = detail::find_bad_in(throttled);
+            if (bad_throttled != nullptr && !detail::follows_backoff(*this)) {
+                COTERIE_DETAIL_REFUSE_OVERFLOW_IN(throttled, bad_throttled);
                 return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
                        "its find_bad() names the field";
             }
