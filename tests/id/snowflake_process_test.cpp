@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/filtered_clock.hpp>
 #include <coterie/core/high_water_mark.hpp>
 #include <coterie/id/clock_policy.hpp>
 #include <coterie/id/error.hpp>
@@ -58,10 +59,10 @@ struct twentieths : id::layouts::sonyflake_v2 {
 };
 
 /// Returns the first id of worker 3 in a new process, as text.
-template <class Generator>
-std::string first_id_in_child() {
-    const auto child = test::in_child([](int descriptor) {
-        const auto made = Generator(static_lease(3)).try_next();
+template <class Generator, class... Clock>
+std::string first_id_in_child(Clock&... clock) {
+    const auto child = test::in_child([&](int descriptor) {
+        const auto made = Generator(static_lease(3), {}, clock...).try_next();
         const std::string text = made.has_value() ? made->to_string() : "";
         test::write_all(descriptor, text.data(), text.size());
     });
@@ -113,6 +114,30 @@ TEST_CASE("live generators of one worker share a sequence, on each clock of the 
     REQUIRE(other_worker.adopt(static_lease(3)).has_value());
     CHECK(other_worker.try_next().value().sequence() == 14);
     CHECK(plain.try_next().value().sequence() == 15);
+}
+
+TEST_CASE("a filtered_clock over the machine's clock shares the sequence too") {
+    using layout = century<7>;
+    filtered_clock lent;
+    filtered_clock<coarse_clock> coarse_lent;
+    snowflake_generator<layout> plain(static_lease(3));
+    snowflake_generator<layout, filtered_clock<>&> borrowed(static_lease(3), {}, lent);
+    snowflake_generator<layout, filtered_clock<coarse_clock>&> coarse(static_lease(3), {},
+                                                                      coarse_lent);
+    CHECK(plain.try_next().value().sequence() == 0);
+    CHECK(borrowed.try_next().value().sequence() == 1);
+    CHECK(coarse.try_next().value().sequence() == 2);
+
+    manual_clock wall(system_clock::now());
+    filtered_clock<manual_clock&> of_test({}, wall);
+    snowflake_generator<layout, filtered_clock<manual_clock&>&> alone(static_lease(3), {}, of_test);
+    CHECK(alone.try_next().value().sequence() == 0);
+
+    manual_steady_clock steady;
+    using movable_filter = filtered_clock<system_clock, manual_steady_clock&>;
+    movable_filter movable({}, {}, steady);
+    snowflake_generator<layout, movable_filter&> also_alone(static_lease(3), {}, movable);
+    CHECK(also_alone.try_next().value().sequence() == 0);
 }
 
 TEST_CASE("each worker id has a sequence of its own, and a wide one repeats no id") {
@@ -178,11 +203,14 @@ TEST_CASE("a process that restarts within one time unit repeats no id, also with
     // A child inherits the state of a parent that has had a generator of this layout.
     REQUIRE(snowflake_generator<twentieths>(static_lease(4)).try_next().has_value());
     std::set<std::string> made;
+    filtered_clock filtered;
     for (int start = 0; start < 3; ++start) {
         made.insert(first_id_in_child<snowflake_generator<twentieths>>());
         made.insert(first_id_in_child<snowflake_generator<twentieths, coarse_clock>>());
+        made.insert(
+            first_id_in_child<snowflake_generator<twentieths, filtered_clock<>&>>(filtered));
     }
-    CHECK(made.size() == 6);
+    CHECK(made.size() == 9);
 }
 
 // This pins a documented limit: neither process can see the other.

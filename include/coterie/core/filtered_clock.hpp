@@ -15,11 +15,13 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <type_traits>
 #include <utility>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/environment.hpp>
+#include <coterie/core/sleeper.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI {
 
@@ -130,5 +132,14 @@ private:
 template <detail::environment Environment>
 filtered_clock(const Environment&, const filtered_clock_options& = {})
     -> filtered_clock<typename Environment::wall_clock_type, Environment>;
+
+namespace detail {
+
+/// A test can move the filter's time anywhere through a manual steady clock.
+template <class Clock, class SteadyClock>
+inline constexpr bool shows_machine_time<filtered_clock<Clock, SteadyClock>> =
+    shows_machine_time<std::remove_cvref_t<Clock>> && !manual<SteadyClock>;
+
+}  // namespace detail
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI

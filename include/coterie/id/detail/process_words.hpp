@@ -30,10 +30,9 @@ COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
-/// A clock that is known to show the machine's time. Any other may be a test's, whose generators must be independent.
-template <class Clock, class C = std::remove_cvref_t<Clock>>
-concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
-                        std::is_same_v<C, std::chrono::system_clock>;
+/// Generators on any other clock may be a test's, and must be independent.
+template <class Clock>
+concept machine_clock = coterie::detail::shows_machine_time<std::remove_cvref_t<Clock>>;
 
 /// The process that has waited for a new unit of this layout. A child of fork() has another id, so it waits too.
 template <class Layout>
