@@ -55,5 +55,9 @@ struct orders : id::layouts::twitter {
 void first_guess() {
     id::snowflake_generator<orders>(id::static_lease(1)).next().value();
 }
+
+void without_a_datacenter() {
+    id::static_lease::from_fields<id::layouts::twitter>(3).value();  // error: one number for each node field
+}
 #endif
 // clang-format on

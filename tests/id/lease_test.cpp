@@ -8,6 +8,9 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/id/error.hpp>
+#include <coterie/id/layouts.hpp>
+#include <coterie/id/snowflake.hpp>
 
 #include "support/catch.hpp"
 
@@ -115,4 +118,24 @@ TEST_CASE("one thread renews while others look", "[concurrent]") {
         for (int i = 1; i <= 1000; ++i) lease.renew(wall_time(std::chrono::seconds(i)));
     }
     CHECK_FALSE(went_back);
+}
+
+TEST_CASE(
+    "a lease from node fields gives ids with those fields, and refuses a number that does not "
+    "fit") {
+    using coterie::id::layouts::twitter;
+    const auto too_large = [](const auto& lease) {
+        return !lease.has_value() && lease.error() == coterie::id::id_errc::node_too_large;
+    };
+    // The header of snowflake.hpp decodes a published id of datacenter 11 and worker 26.
+    constexpr auto tweet = coterie::id::snowflake<twitter>::constant(1541815603606036480);
+    STATIC_REQUIRE(static_lease::from_fields<twitter>(11, 26U)->current().worker == tweet.node());
+    CHECK(static_lease::from_fields<twitter>(31, 31)->current().worker == 1023);
+    CHECK(too_large(static_lease::from_fields<twitter>(2, 32)));
+    CHECK(too_large(static_lease::from_fields<twitter>(32, 0)));
+    CHECK(too_large(static_lease::from_fields<twitter>(0, -1)));
+    CHECK(too_large(static_lease::from_fields<twitter>(0, std::uint64_t{1} << 32)));
+    CHECK(static_lease::from_fields<coterie::id::layouts::sonyflake_v2>(65535)->current().worker ==
+          65535);
+    CHECK(static_lease::from_fields<coterie::id::layouts::mastodon>()->current().worker == 0);
 }

@@ -17,6 +17,9 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/sharing.hpp>
+#include <coterie/core/expected.hpp>
+#include <coterie/id/error.hpp>
+#include <coterie/id/layout.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id {
 
@@ -45,7 +48,17 @@ concept lease_source = requires(std::remove_reference_t<L>& lease) {
 /// A worker id that you assign by hand, and that never expires.
 class static_lease {
 public:
+    /// Takes the whole worker id: all node fields side by side. If a layout has several, call `from_fields`.
     explicit constexpr static_lease(std::uint64_t worker) noexcept : worker_(worker) {}
+
+    /// Makes the worker id from a number for each node field of a layout, in the layout's order:
+    ///
+    ///   auto lease = id::static_lease::from_fields<id::layouts::twitter>(datacenter, worker);
+    ///
+    /// Errors: node_too_large if a number is negative or does not fit its field.
+    template <snowflake_layout Layout, std::integral... Number>
+    [[nodiscard]] static constexpr expected<static_lease, id_errc> from_fields(
+        Number... numbers) noexcept;
 
     /// Returns the same lease always.
     [[nodiscard]] constexpr worker_lease current() const noexcept { return {.worker = worker_}; }
@@ -53,6 +66,24 @@ public:
 private:
     std::uint64_t worker_;
 };
+
+template <snowflake_layout Layout, std::integral... Number>
+constexpr expected<static_lease, id_errc> static_lease::from_fields(Number... numbers) noexcept {
+    static_assert(sizeof...(Number) == detail::role_count<Layout>(field_role::node),
+                  "from_fields takes one number for each node field of the layout");
+    // A negative number becomes too large for any field.
+    const std::array<std::uint64_t, sizeof...(Number)> values{
+        static_cast<std::uint64_t>(numbers)...};
+    auto value = values.begin();
+    std::uint64_t worker = 0;
+    for (const layout_field& each : Layout::fields) {
+        if (each.role != field_role::node) continue;
+        if (*value > detail::ones(each.bits)) return unexpected(id_errc::node_too_large);
+        worker = worker << each.bits | *value;
+        ++value;
+    }
+    return static_lease(worker);
+}
 
 namespace detail {
 
