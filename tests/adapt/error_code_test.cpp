@@ -113,7 +113,7 @@ TEST_CASE("error_code: every error enum has a category, and no error has the val
     check_enum("coterie::file_errc", file_errc::io_error);
     check_enum("coterie::call_errc", call_errc::exception);
     check_enum("coterie::host_errc", host_errc::bad_record);
-    check_enum("coterie::id::id_errc", id::id_errc::no_memory);
+    check_enum("coterie::id::id_errc", id::id_errc::worker_in_use);
     check_enum("coterie::mark_errc", mark_errc::exists);
     check_enum("coterie::membership::swim_errc", membership::swim_errc::too_large);
     check_enum("coterie::parse_errc", parse_errc::not_canonical);

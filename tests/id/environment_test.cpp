@@ -82,17 +82,3 @@ TEST_CASE("a restarted generator in an environment finds the mark of the last on
     const auto first = run();
     CHECK(first < run());
 }
-
-TEST_CASE("a mark without a limit is written once, and allows no restart") {
-    const test_environment env(1);
-    const id::layouts::sonyflake_v1 layout;
-    memory_mark mark;
-    id::snowflake_generator ids(env, layout, id::static_lease(3), mark, {.mark_ahead = no_limit});
-    const auto first = ids.next().value();
-    env.advance(hours(100'000));
-    CHECK(first < ids.next().value());
-    CHECK(mark.stores() == 1);
-
-    id::snowflake_generator restarted(env, layout, id::static_lease(3), mark);
-    CHECK(restarted.next().error().code == id::id_errc::time_exhausted);
-}

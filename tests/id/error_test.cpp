@@ -26,12 +26,12 @@ TEST_CASE("id error: each cause has a phrase of its own") {
           id_errc::sequence_too_large, id_errc::no_successor, id_errc::not_time_ordered,
           id_errc::clock_regressed, id_errc::sequence_exhausted, id_errc::lease_expired,
           id_errc::forked, id_errc::mark_busy, id_errc::mark_failed, id_errc::no_entropy,
-          id_errc::no_memory}) {
+          id_errc::no_memory, id_errc::worker_in_use}) {
         const std::string phrase = coterie::to_string(code);
         CHECK_FALSE(phrase.empty());
         CHECK(phrase != "unknown id error");
         CHECK(phrases.insert(phrase).second);
     }
-    CHECK(coterie::to_string(static_cast<id_errc>(14)) == "unknown id error");
+    CHECK(coterie::to_string(static_cast<id_errc>(15)) == "unknown id error");
     CHECK(coterie::to_string(static_cast<id_errc>(255)) == "unknown id error");
 }

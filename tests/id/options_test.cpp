@@ -166,6 +166,8 @@ TEST_CASE("a generator refuses a bad option by its name, before the first id") {
     CHECK(of_uuids({.increment = unknown<id::tail_increment>()}).starts_with("increment: "));
     CHECK(of_uuids({.method = unknown<id::uuid_v7_method>()}).starts_with("method: "));
     CHECK(of_snowflakes({.start = unknown<id::sequence_start>()}).starts_with("start: "));
+    CHECK(
+        of_snowflakes({.mark_ahead = no_limit}).starts_with("mark_ahead: expected a finite time"));
 }
 
 TEST_CASE("only a lease without an end leaves a margin without a limit") {

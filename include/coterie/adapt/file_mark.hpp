@@ -12,7 +12,10 @@
 // If the mark is missing, that is an error, and there are no ids. Otherwise a volume that is not mounted yet would look
 // like a worker that has never made any. So only `create` makes a file, and `store` replaces one.
 //
-// The file is one line: the mark in milliseconds since 1970, with a checksum. A new mark is written beside it, synced
+// A Snowflake generator also locks a file beside the mark, such as worker-3.mark.1234.lock. So a second process with
+// the same layout and worker id makes no ids until the first has ended.
+//
+// The mark is one line: the milliseconds since 1970, with a checksum. A new mark is written beside it, synced
 // and renamed over it, so that a crash leaves the old one or the new one. For POSIX systems.
 
 #include <fcntl.h>
@@ -24,6 +27,7 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -34,6 +38,7 @@
 #include <utility>
 
 #include <coterie/adapt/detail/posix/descriptor.hpp>
+#include <coterie/adapt/detail/posix/process_lock.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/crc32c.hpp>
 #include <coterie/core/expected.hpp>
@@ -257,3 +262,10 @@ inline expected<void, mark_errc> file_mark::replace(sys_milliseconds t, bool kee
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::adapt
+
+template <std::derived_from<coterie::adapt::file_mark> Mark>
+struct coterie::detail::mark_lock<Mark> : adapt::detail::process_lock {
+    lock_outcome take(const adapt::file_mark& mark, std::uint64_t number) {
+        return process_lock::take(mark.path() + '.' + std::to_string(number) + ".lock");
+    }
+};

@@ -6,6 +6,7 @@
 // process that restarts after its clock went back starts at the mark, and repeats nothing. adapt/file_mark.hpp keeps a
 // mark in a file. Yours may be a row in a database.
 
+#include <chrono>
 #include <concepts>
 #include <cstdint>
 #include <type_traits>
@@ -88,6 +89,15 @@ private:
 
 namespace detail {
 
+/// Checks the option `mark_ahead`. A `no_limit` that was held in nanoseconds arrives here as 292 years.
+constexpr const char* find_bad_mark_ahead(std::chrono::milliseconds mark_ahead) noexcept {
+    constexpr auto endless =
+        std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::nanoseconds::max());
+    if (mark_ahead >= endless) mark_ahead = no_limit;
+    COTERIE_DETAIL_REFUSE_NO_LIMIT(mark_ahead, "a restart waits for the high-water mark");
+    return nullptr;
+}
+
 /// An inherited `store_at_least` does not count, because it would bypass the `store` of the derived class.
 template <class M>
 concept declares_store_at_least =
@@ -103,6 +113,22 @@ constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
         return mark.store(t);
     }
 }
+
+enum class lock_outcome : std::uint8_t {
+    held,
+    in_use,  ///< by another process
+    failed
+};
+
+/// Keeps other processes from making the same ids under one mark. Only a file_mark can, and it specialises this class.
+template <class Mark>
+struct mark_lock {
+    static constexpr lock_outcome take(const Mark& /*mark*/, std::uint64_t /*number*/) noexcept {
+        return lock_outcome::held;
+    }
+    static constexpr bool is_held() noexcept { return true; }
+    static constexpr void release() noexcept {}
+};
 
 }  // namespace detail
 

@@ -197,7 +197,7 @@ constexpr bool waits_for(const clock_policy& policy, id_errc code) noexcept {
     switch (code) {
         case id_errc::clock_regressed: return policy.regression == on_regression::wait;
         case id_errc::sequence_exhausted: return policy.exhaustion != on_exhaustion::fail;
-        default: return code == id_errc::mark_busy;
+        default: return code == id_errc::mark_busy || code == id_errc::worker_in_use;
     }
 }
 

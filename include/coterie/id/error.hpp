@@ -41,6 +41,9 @@ enum class id_errc : std::uint8_t {
     no_entropy,
     /// There was no memory page that a fork would wipe. To do: free memory, and try again.
     no_memory,
+    /// Another process makes ids of this layout and worker id under the same high-water mark. To do: end that process,
+    /// and try again; or use another worker id.
+    worker_in_use,
 };
 
 [[nodiscard]] constexpr const char* describe(id_errc code) noexcept {
@@ -59,6 +62,8 @@ enum class id_errc : std::uint8_t {
         case id_errc::mark_failed: return "high-water mark cannot be read or written";
         case id_errc::no_entropy: return "no secure random bytes";
         case id_errc::no_memory: return "no memory for the generator's state";
+        case id_errc::worker_in_use:
+            return "another process uses this worker id and its high-water mark";
     }
     return "unknown id error";
 }

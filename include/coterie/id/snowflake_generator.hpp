@@ -38,6 +38,7 @@
 #include <coterie/core/sleeper.hpp>
 #include <coterie/id/bits128.hpp>
 #include <coterie/id/clock_policy.hpp>
+#include <coterie/id/detail/lock_number.hpp>
 #include <coterie/id/detail/offered_leases.hpp>
 #include <coterie/id/detail/process_words.hpp>
 #include <coterie/id/error.hpp>
@@ -64,13 +65,13 @@ struct snowflake_options {
     /// Ids end this long before the lease does. A clock that is wrong by less does no harm.
     std::chrono::nanoseconds lease_margin = std::chrono::milliseconds(500);
     /// The time by which the mark is written ahead. A shorter one needs more writes. With a longer one a restart may
-    /// wait longer. After `no_limit`, no restart on that mark gives an id.
+    /// wait longer. It must be finite.
     std::chrono::milliseconds mark_ahead = std::chrono::seconds(1);
 
     /// Returns a message that names an invalid option, or null if all are valid.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(lease_margin);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
+        if (const char* const bad = coterie::detail::find_bad_mark_ahead(mark_ahead)) return bad;
         if (start > sequence_start::random) return "start: expected zero, carry_over or random";
         return clock.find_bad();
     }
@@ -142,16 +143,19 @@ private:
 /// clock. With a manual clock `next`, `next_n` and `reserve` can wait only by a manual_sleeper.
 /// The worker id is all node fields of the layout, side by side. All ids differ. The ids of one thread grow while the
 /// worker id is the same, if id_type::is_monotonic.
-/// On system_clock, coarse_clock and std::chrono::system_clock, the generators of one layout and worker id in a process
-/// share one sequence, whether they live together or one after another. On any other clock each has its own.
+/// The machine's clocks are system_clock, coarse_clock, std::chrono::system_clock, and a filtered_clock over one of
+/// them. On these, the generators of one layout and worker id in a process share one sequence, whether they live
+/// together or one after another. On any other clock each has its own.
 /// Every generator applies its own policy, lease and mark. Ids that another one made ahead of the clock count as a
 /// regression, so a new generator does not clear clock_regressed.
-/// On those three clocks and without a mark, the first generator of a layout in a process blocks for one unit of time
+/// On the machine's clocks and without a mark, the first generator of a layout in a process blocks for one unit of time
 /// when it is constructed or adopts a lease. It does not if that takes longer than options.clock.max_wait.
+/// With a file_mark, one process at a time makes the ids of a layout and worker id. Another one gets worker_in_use,
+/// and starts at the mark once the first has ended or destroyed its generators.
 ///
 /// Errors: clock_regressed, sequence_exhausted (the policy in the options decides about both); before_epoch,
 /// time_exhausted; lease_expired; forked; node_too_large if the worker id does not fit the layout; mark_failed,
-/// mark_busy; no_memory. After an error the next call goes on.
+/// mark_busy, worker_in_use; no_memory. After an error the next call goes on.
 /// Complexity: one clock read and one compare-exchange. Once in each unit of time the lease and the mark are checked,
 /// and for each id that is ahead of the clock.
 /// Thread safety: next, try_next, next_n and reserve from any number of threads.
@@ -408,6 +412,12 @@ private:
     /// unit's end, which is after the clock wherever that is: in the unit, or behind it.
     expected<void, id_error> open(std::uint64_t unit);
     expected<void, id_error> cover(std::uint64_t unit);
+    /// Writes the mark ahead of a unit. Requires: this thread holds `marking_`.
+    expected<void, id_error> move_mark(std::uint64_t unit);
+    /// Locks the mark for this process, and starts after the ids of the process that had it before.
+    expected<void, id_error> take_over_mark();
+    /// Reads the mark, and rules out all ids before it.
+    expected<void, id_errc> start_at_mark();
 
     std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
     // The unit that this generator has checked its lease and mark for. Another one may have begun a later unit.
@@ -425,10 +435,12 @@ private:
     std::optional<worker_lease> adopted_;
     detail::offered_leases offered_;
     long process_ = coterie::detail::process_id();  // that called adopt last
-    std::uint64_t floor_ = 0;    // the next number at the last adopt: none below it is made
-    std::uint64_t resumed_ = 0;  // the unit that the mark made it begin with
-    cell marked_{0};             // units below this one are covered by the mark
+    // These two are atomic because `take_over_mark` raises them while other threads make ids.
+    std::atomic<std::uint64_t> floor_{0};    // no number below it is made
+    std::atomic<std::uint64_t> resumed_{0};  // the unit that the mark made it begin with
+    cell marked_{0};                         // units below this one are covered by the mark
     Sharing::lock marking_;
+    [[no_unique_address]] coterie::detail::mark_lock<std::remove_cvref_t<Mark>> mark_lock_;
 };
 
 // --- details ---------------------------------------------------------------------------------------
@@ -479,6 +491,7 @@ template <snowflake_layout Layout, class Clock, class Lease, class Mark, class S
 expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     const auto refuse = [this](id_errc code) {
+        mark_lock_.release();
         unusable_ = code;
         return unexpected(id_error{code});
     };
@@ -496,28 +509,17 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     if (!offered_.offer(lease)) return refuse(id_errc::forked);
     if (home == nullptr) return refuse(id_errc::no_memory);
 
-    const auto mark = mark_.load();
-    if (!mark.has_value()) return refuse(id_errc::mark_failed);
-    const std::int64_t mark_ms = mark->time_since_epoch().count();
-    std::uint64_t unit = 0;
-    if (mark_ms > epoch_ms()) {
-        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
-    }
-    if (unit > max_unit) return refuse(id_errc::time_exhausted);
-
-    // The time in the ids does not go back with another worker id. The mark moves only this generator's floor,
-    // and not the word: a mark that is too far ahead for any id must not stop the other generators.
-    if (adopted_.has_value()) floor_ = std::max(floor_, word().load(std::memory_order_relaxed));
-    if (unit << sequence_bits > floor_) {
-        floor_ = unit << sequence_bits;
-        resumed_ = unit;
-    }
+    // The time in the ids does not go back with another worker id.
+    if (adopted_.has_value())
+        floor_ = std::max(floor_.load(), word().load(std::memory_order_relaxed));
+    // The lock comes before the read of the mark. If it is not free yet, `move_mark` does both again.
+    static_cast<void>(mark_lock_.take(mark_, detail::lock_number<Layout>(lease)));
+    if (const auto started = start_at_mark(); !started.has_value()) return refuse(started.error());
     if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
     if constexpr (detail::machine_clock<Clock> &&
                   std::is_same_v<std::remove_cvref_t<Mark>, no_mark>)
         outwait_earlier_process();
     opened_.store(no_unit, std::memory_order_relaxed);
-    marked_.store(unit, std::memory_order_relaxed);
     marking_.release();
     node_ = detail::place_role<Layout>(field_role::node, lease.worker);
     adopted_ = lease;
@@ -551,7 +553,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
 
         // max(now, last + 1), and never a question whether the two are equal. After `adopt` the word may be
         // below the floor.
-        const std::uint64_t from = next < floor_ ? floor_ : next;
+        const std::uint64_t from = std::max(next, floor_.load());
         const std::uint64_t next_unit = from >> sequence_bits;
         const std::uint64_t unit = unit_now > next_unit ? unit_now : next_unit;
         const bool is_begun = unit == next_unit && (from & sequence_mask) != 0;
@@ -561,7 +563,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         const bool is_ahead = unit > unit_now || is_before_epoch;
         if (is_ahead) [[unlikely]] {
             // The last id's unit; at the beginning, the one that the mark allows.
-            const std::uint64_t last = is_begun || unit == resumed_ ? unit : unit - 1;
+            const std::uint64_t last = is_begun || unit == resumed_.load() ? unit : unit - 1;
             const auto behind = unit_now < last || is_before_epoch
                                     ? detail::time_until(begin_of(last), {}, now)
                                     : std::chrono::nanoseconds(0);
@@ -587,6 +589,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
             const auto opened = open(unit);
             if (!opened.has_value()) [[unlikely]]
                 return unexpected(opened.error());
+            // The mark was taken over meanwhile, and another process may have used this number.
+            if (first < floor_.load()) [[unlikely]]
+                continue;
         }
 
         const std::uint64_t rest_of_unit = sequence_mask - (first & sequence_mask) + 1;
@@ -636,16 +641,73 @@ expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper
         if (unit < marked_.load(std::memory_order_acquire)) return {};
         return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
     }
-    bool is_covered = lasts();
-    if (!is_covered) {
-        const std::uint64_t target = unit + 1 + ahead;
-        const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
-        const bool is_stored = coterie::detail::raise_mark(mark_, mark).has_value();
-        if (is_stored) marked_.store(target, std::memory_order_release);
-        is_covered = unit < marked_.load(std::memory_order_relaxed);
-    }
+    const auto moved = lasts() ? expected<void, id_error>() : move_mark(unit);
+    const bool is_covered = unit < marked_.load(std::memory_order_relaxed);
     marking_.release();
-    if (!is_covered) return unexpected(id_error{id_errc::mark_failed});
+    if (is_covered) return {};
+    return moved;
+}
+
+template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
+          class Sharing>
+    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+expected<void, id_error>
+snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::move_mark(std::uint64_t unit) {
+    if (!mark_lock_.is_held()) {
+        if (const auto taken = take_over_mark(); !taken.has_value()) return taken;
+        // The caller goes on from the mark, and then comes back.
+        if (unit < marked_.load(std::memory_order_relaxed)) return {};
+    }
+    const std::uint64_t target = unit + 1 + mark_ahead_units();
+    const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
+    if (!coterie::detail::raise_mark(mark_, mark).has_value())
+        return unexpected(id_error{id_errc::mark_failed});
+    // If the lock file was removed during the write, another process may have started at the old mark.
+    if (!mark_lock_.is_held())
+        return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
+    marked_.store(target, std::memory_order_release);
+    return {};
+}
+
+template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
+          class Sharing>
+    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+expected<void, id_error>
+snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mark() {
+    using coterie::detail::lock_outcome;
+    const lock_outcome outcome = mark_lock_.take(mark_, detail::lock_number<Layout>(*adopted_));
+    if (outcome == lock_outcome::in_use)
+        return unexpected(id_error{id_errc::worker_in_use, std::chrono::milliseconds(10)});
+    if (outcome == lock_outcome::failed) return unexpected(id_error{id_errc::mark_failed});
+    if (const auto started = start_at_mark(); !started.has_value()) {
+        mark_lock_.release();
+        return unexpected(id_error{started.error()});
+    }
+    return {};
+}
+
+template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
+          class Sharing>
+    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+expected<void, id_errc>
+snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::start_at_mark() {
+    const auto mark = mark_.load();
+    if (!mark.has_value()) return unexpected(id_errc::mark_failed);
+    const std::int64_t mark_ms = mark->time_since_epoch().count();
+    std::uint64_t unit = 0;
+    if (mark_ms > epoch_ms()) {
+        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
+    }
+    if (unit > max_unit) return unexpected(id_errc::time_exhausted);
+
+    // The mark moves only this generator's floor, and not the word: a mark that is too far ahead for any id must not
+    // stop the other generators.
+    if (unit << sequence_bits > floor_.load()) {
+        resumed_ = unit;
+        floor_ = unit << sequence_bits;
+    }
+    // A thread that sees the new coverage must also see the new floor.
+    marked_.store(unit, std::memory_order_release);
     return {};
 }
 
