@@ -81,12 +81,13 @@ TEST_CASE("each duration option takes no_limit and refuses an overflowed maximum
     CHECK_NO_LIMIT(max_wait, id::clock_policy{});
     CHECK_NO_LIMIT(expires, id::worker_lease{});
     CHECK_NO_LIMIT(lease_margin, id::snowflake_options{});
-    CHECK_NO_LIMIT(mark_ahead, id::snowflake_options{});
+    CHECK_FINITE(mark_ahead, id::snowflake_options{});
 
     CHECK_NO_LIMIT(additional_error, causality::kernel_clock_options{});
     CHECK_NO_LIMIT(cache_for, causality::bounded_clock_options{});
     CHECK_NO_LIMIT(max_offset, causality::hybrid_clock_options{});
-    CHECK_NO_LIMIT(mark_ahead, causality::hybrid_clock_options{});
+    CHECK_FINITE(mark_ahead, causality::hybrid_clock_options{});
+    CHECK_NO_LIMIT(max_wait, causality::hybrid_clock_options{});
 
     CHECK_NO_LIMIT(interval, crdt::anti_entropy_options{});
 

@@ -42,13 +42,3 @@ TEST_CASE("a bounded clock in an environment has the error that the test sets") 
     CHECK(unsure.now() ==
           causality::clock_interval{now - seconds(2), now + seconds(2), synchronised});
 }
-
-TEST_CASE("a hybrid clock whose mark has no limit allows no restart") {
-    const test_environment env(1);
-    memory_mark mark;
-    causality::hybrid_logical_clock clock(env, {.mark_ahead = no_limit}, mark);
-    const auto first = clock.now().value();
-    env.advance(hours(100'000));
-    CHECK(first < clock.now().value());
-    CHECK_FALSE(causality::hybrid_logical_clock(env, {}, mark).now().has_value());
-}

@@ -226,21 +226,30 @@ TEMPLATE_TEST_CASE("with no offset at all a millisecond has 65,536 timestamps", 
     CHECK(clock.receive(at(some_day + 1ms, 0)) == refused(clock_errc::remote_too_far_ahead, 1ms));
 }
 
-TEMPLATE_TEST_CASE("while the clock is stepped back the last millisecond is held", "", owned,
-                   shared) {
+TEMPLATE_TEST_CASE("after a step back, timestamps go on up to max_offset past the latest reading",
+                   "", owned, shared) {
+    manual_clock physical{wall_time(some_day)};
+    typename TestType::template type<manual_clock&> clock({.max_offset = 2ms}, physical);
+    CHECK(clock.now() == at(some_day, 0));
+    physical.step_back(1h);
+    for (std::uint64_t i = 1; i < 3 * 65536; ++i) {
+        const auto next = clock.now();
+        if (next != at(some_day + milliseconds(i / 65536), i % 65536))
+            REQUIRE(said(next) == "one more");
+    }
+    CHECK(clock.now() == refused(clock_errc::clock_too_far_behind, 3'600'003ms));
+    physical.advance(1h);
+    CHECK(clock.now() == refused(clock_errc::clock_too_far_behind, 3ms));
+    physical.advance(1ms);
+    CHECK(clock.now() == at(some_day + 3ms, 0));
+}
+
+TEMPLATE_TEST_CASE("a step back does not widen what a hybrid clock receives", "", owned, shared) {
     manual_clock physical{wall_time(some_day)};
     typename TestType::template type<manual_clock&> clock({}, physical);
     CHECK(clock.now() == at(some_day, 0));
-    physical.step_back(1h);
-    for (std::uint64_t i = 1; i <= 0xFFFF; ++i) {
-        const auto next = clock.now();
-        if (next != at(some_day, i)) REQUIRE(said(next) == "held");
-    }
-    CHECK(clock.now() == refused(clock_errc::clock_too_far_behind, 3'600'001ms));
-    physical.advance(1h - 500ms);
-    CHECK(clock.now() == refused(clock_errc::clock_too_far_behind, 501ms));
-    physical.advance(1ms);
-    CHECK(clock.now() == at(some_day + 1ms, 0));
+    physical.step_back(1min);
+    CHECK(clock.receive(at(some_day, 7)) == refused(clock_errc::remote_too_far_ahead, 60'000ms));
 }
 
 TEMPLATE_TEST_CASE("a clock before 1970 is an error, whatever was before", "", owned, shared) {
@@ -349,6 +358,9 @@ public:
         if (reading < 0ns) return refused(clock_errc::before_epoch);
         const std::int64_t pt = reading / 1ms;
         std::int64_t l = std::max(l_, pt), c = 0;
+        // A local event that only counts up does not note its reading.
+        if (l == l_ && c_ < 0xFFFF)
+            return at(static_cast<std::uint64_t>(l), static_cast<std::uint64_t>(++c_));
         if (l == l_) c = c_ + 1;
         return settle(l, c, pt, clock_errc::clock_too_far_behind);
     }
@@ -380,14 +392,18 @@ private:
         if (c > 0xFFFF) {
             ++l;
             c = 0;
-            if (l - pt > max_offset_) return refused(why, milliseconds(l - pt));
+            const bool is_own = why == clock_errc::clock_too_far_behind;
+            const std::int64_t bound = (is_own ? std::max(pt, latest_) : pt) + max_offset_;
+            if (l > bound) return refused(why, milliseconds(l - pt));
         }
+        latest_ = std::max(latest_, pt);
         l_ = l;
         c_ = c;
         return at(static_cast<std::uint64_t>(l), static_cast<std::uint64_t>(c));
     }
 
     std::int64_t max_offset_;
+    std::int64_t latest_ = 0;
     std::int64_t l_ = 0;
     std::int64_t c_ = 0;
 };
@@ -711,8 +727,8 @@ TEMPLATE_TEST_CASE("what is wrong with the mark is the error of every call", "",
 TEST_CASE("while one thread writes the mark, the others go on as far as it covers") {
     eventful_mark mark;
     manual_clock physical{wall_time(some_day)};
-    atomic_hybrid_logical_clock<manual_clock&, eventful_mark&> clock({.mark_ahead = 10ms}, physical,
-                                                                     mark);
+    atomic_hybrid_logical_clock<manual_clock&, eventful_mark&> clock(
+        {.mark_ahead = 10ms, .max_wait = 1ms}, physical, mark);
     std::vector<stamped> meanwhile;
     mark.during = [&] { meanwhile.push_back(clock.now()); };
     CHECK(clock.now() == at(some_day, 0));
@@ -767,6 +783,22 @@ TEST_CASE("threads share a hybrid clock, and no two get the same timestamp", "[c
         }
     });
     CHECK(failed == 0);
+}
+
+TEST_CASE("a thread that has reached the mark waits for another one's write", "[concurrent]") {
+    eventful_mark mark;
+    manual_clock physical{wall_time(some_day)};
+    atomic_hybrid_logical_clock<manual_clock&, eventful_mark&> clock({}, physical, mark);
+    stamped of_second;
+    std::jthread second;
+    mark.during = [&] {
+        second = std::jthread([&] { of_second = clock.now(); });
+        std::this_thread::sleep_for(20ms);
+    };
+    const stamped of_first = clock.now();
+    second.join();
+    CHECK(std::min(of_first.value(), of_second.value()) == at(some_day, 0));
+    CHECK(std::max(of_first.value(), of_second.value()) == at(some_day, 1));
 }
 
 TEST_CASE("threads share a hybrid clock with a mark", "[concurrent]") {

@@ -25,6 +25,8 @@ TEST_CASE("options of hybrid clocks") {
     SET_ALONE(good, max_offset) = no_limit;
     SET_ALONE(good, mark_ahead) = milliseconds(0);
     SET_ALONE(good, mark_ahead) = hours(1);
+    SET_ALONE(good, max_wait) = nanoseconds(0);
+    SET_ALONE(good, max_wait) = no_limit;
     test::check_good(good, [](const options& o) {
         manual_clock wall(wall_time(hours(1000)));
         causality::hybrid_logical_clock<manual_clock&> clock(o, wall);
@@ -38,6 +40,9 @@ TEST_CASE("options of hybrid clocks") {
 
     SET_ALONE(bad, max_offset) = milliseconds(-1);
     SET_ALONE(bad, mark_ahead) = milliseconds(-1);
+    SET_ALONE(bad, mark_ahead) = no_limit;
+    SET_ALONE(bad, mark_ahead) = std::chrono::duration_cast<milliseconds>(nanoseconds(no_limit));
+    SET_ALONE(bad, max_wait) = nanoseconds(-1);
     test::check_aborts(bad, [](const options& o) { (void)causality::hybrid_logical_clock<>(o); });
     test::check_aborts(bad,
                        [](const options& o) { (void)causality::atomic_hybrid_logical_clock<>(o); });

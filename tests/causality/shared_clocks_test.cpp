@@ -122,7 +122,7 @@ TEST_CASE("in any order of threads a hybrid clock issues nothing that its mark d
     const auto found = interleave({.preemptions = 2}, [](interleaved_threads& run) {
         const auto mark = std::make_shared<interleaved_mark>();
         const auto s = std::make_shared<hybrid<interleaved_mark&>>(
-            *mark, hybrid_clock_options{.max_offset = 500ms, .mark_ahead = 2ms});
+            *mark, hybrid_clock_options{.max_offset = 500ms, .mark_ahead = 2ms, .max_wait = 0ms});
         for (int t = 0; t < 2; ++t) {
             run.add([s, mark] {
                 std::uint64_t last = 0;

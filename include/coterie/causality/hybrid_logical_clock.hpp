@@ -12,8 +12,7 @@
 // As one number a timestamp is max(physical clock, last + 1, received + 1), as in the paper. The logical part counts
 // up while the physical clock stands still. When its 16 bits are used up, the sum carries into the physical part. So a
 // timestamp may be ahead of the physical clock, but by max_offset at most. A received timestamp that is further ahead
-// is refused. If the physical clock steps back, the last physical part stays, for as many events as the logical part
-// has left.
+// is refused. If the physical clock steps back, the timestamps go on, and max_offset counts from its latest reading.
 //
 // With a high-water mark a clock that restarts never repeats a timestamp: it starts at the mark.
 //
@@ -35,6 +34,7 @@
 #include <coterie/core/detail/sharing.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/high_water_mark.hpp>
+#include <coterie/core/sleeper.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -43,19 +43,24 @@ struct hybrid_clock_options {
     /// The longest time that a timestamp may be ahead of the physical clock. Make it larger than the difference
     /// between any two physical clocks, and the same on all nodes. Not negative.
     std::chrono::milliseconds max_offset = std::chrono::milliseconds(500);
-    /// The time by which the mark is written ahead. Not negative. A shorter one needs more writes. If it is longer
+    /// The time by which the mark is written ahead. Finite, and not negative. A shorter one needs more writes. If it is longer
     /// than max_offset, a restart may wait for the difference. After a restart the clock may be ahead by this time and
     /// the error of its machine. Keep that sum below max_offset: then other nodes accept its timestamps. The default
     /// is half of max_offset, and at most 500 ms.
     std::chrono::milliseconds mark_ahead =
         max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
+    /// The longest real time that a call of an atomic clock waits while another thread writes the mark. Not negative.
+    /// Set it to zero if callers must not wait for each other.
+    std::chrono::nanoseconds max_wait = std::chrono::seconds(1);
 
     /// Returns the name of the first invalid option and what was expected, or null.
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(max_offset);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_wait);
+        if (const char* const bad = coterie::detail::find_bad_mark_ahead(mark_ahead)) return bad;
         if (max_offset.count() < 0) return "max_offset: expected 0 or more";
         if (mark_ahead.count() < 0) return "mark_ahead: expected 0 or more";
+        if (max_wait.count() < 0) return "max_wait: expected 0 or more";
         return nullptr;
     }
 };
@@ -65,8 +70,8 @@ struct hybrid_clock_options {
 /// Clock and Mark may be reference types: then the clock shares them. Each timestamp is larger than all before it, and
 /// than all received. Its physical part is never before the physical clock. It is ahead by at most max_offset and the
 /// time that the clock was stepped back since.
-/// Errors: before_epoch, time_exhausted; remote_too_far_ahead, of receive; clock_too_far_behind, if the logical part
-/// is used up, or if the mark is further ahead than max_offset; mark_failed. After an error the clock is as it was.
+/// Errors: before_epoch, time_exhausted; remote_too_far_ahead, of receive; clock_too_far_behind, if the timestamps
+/// up to that bound are used up, or if the mark is further ahead than max_offset; mark_failed. After an error the clock is as it was.
 /// Complexity: one read of the clock; with a mark, one write of it in each half of mark_ahead. Thread safety: none.
 template <wall_clock Clock = system_clock, high_water_mark Mark = no_mark>
 class hybrid_logical_clock {
@@ -93,6 +98,7 @@ public:
           clock_(std::forward<Clock>(other.clock_)),
           mark_(std::forward<Mark>(other.mark_)),
           last_(std::exchange(other.last_, detail::hybrid_rules::no_word)),
+          latest_(other.latest_),
           marked_(other.marked_),
           broken_(other.broken_) {}
     hybrid_logical_clock(const hybrid_logical_clock&) = delete;
@@ -122,7 +128,7 @@ private:
             if (broken_.has_value()) [[unlikely]]
                 return unexpected(*broken_);
         }
-        const auto word = rules_.next(last_, remote, now);
+        const auto word = rules_.next(last_, remote, now, latest_);
         if (!word.has_value()) [[unlikely]]
             return unexpected(word.error());
         if constexpr (detail::keeps_mark<Mark>) {
@@ -130,6 +136,7 @@ private:
                 return unexpected(clock_error{clock_errc::mark_failed});
         }
         last_ = *word;
+        latest_ = rules_.later_of(latest_, now);
         return hybrid_timestamp::from_word(last_);
     }
 
@@ -147,15 +154,17 @@ private:
     [[no_unique_address]] Clock clock_;
     [[no_unique_address]] Mark mark_;
     std::uint64_t last_ = 0;    // what was issued last
+    std::uint64_t latest_ = 0;  // the latest reading of the physical clock, in milliseconds
     std::uint64_t marked_ = 0;  // milliseconds below this one are covered by the mark
     std::optional<clock_error> broken_;
 };
 
-/// A hybrid clock that several threads share, without a lock.
+/// A hybrid clock that several threads share. It takes a lock only to write its mark.
 ///
 /// As hybrid_logical_clock, but the physical clock is read by several threads. No two calls return the same timestamp.
-/// One thread writes the mark ahead of time while the others go on.
-/// Errors: also mark_busy, if another thread writes the mark and no time is left before it: try again.
+/// One thread writes the mark ahead of time while the others go on. If they have reached the old mark, as after a
+/// pause, they wait for that write.
+/// Errors: also mark_busy, if the write takes longer than max_wait.
 /// Complexity: one read of the clock and one compare-exchange. Thread safety: now and receive from any number of
 /// threads.
 /// (Sharing is for the library's tests.)
@@ -168,7 +177,8 @@ public:
                                          Clock clock = Clock(), Mark mark = Mark())
         : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
-          mark_(std::forward<Mark>(mark)) {
+          mark_(std::forward<Mark>(mark)),
+          max_wait_(options.max_wait) {
         [[maybe_unused]] const auto begun = resume();
     }
 
@@ -218,6 +228,9 @@ private:
     typename Sharing::template cell<std::uint64_t> marked_{
         0};  // milliseconds below this one are covered by the mark
     Sharing::lock marking_;
+    std::chrono::nanoseconds max_wait_;
+    // The latest reading of the physical clock, in milliseconds. A race can only lower it, which refuses sooner.
+    std::atomic<std::uint64_t> latest_{0};
     std::optional<clock_error> broken_;
 };
 
@@ -274,7 +287,8 @@ expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark,
             return unexpected(*broken_);
     }
     for (bool is_fresh = false;;) {
-        const auto word = rules_.next(last, remote, now);
+        const std::uint64_t latest = latest_.load(std::memory_order_relaxed);
+        const auto word = rules_.next(last, remote, now, latest);
         if (!word.has_value()) [[unlikely]] {
             // Other threads may have moved the word beyond an old reading of the clock: read it again.
             if (is_fresh) return unexpected(word.error());
@@ -290,6 +304,8 @@ expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark,
         }
         if (last_.compare_exchange_weak(last, *word, std::memory_order_acq_rel,
                                         std::memory_order_acquire)) [[likely]] {
+            const std::uint64_t later = rules_.later_of(latest, now);
+            if (later != latest) latest_.store(later, std::memory_order_relaxed);
             return hybrid_timestamp::from_word(*word);
         }
         is_fresh = false;
@@ -306,9 +322,14 @@ expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::c
         return rules_.is_covered(physical, marked_.load(std::memory_order_acquire));
     };
     if (is_far()) return {};
-    if (!marking_.try_acquire()) {
+    std::optional<steady_time> deadline;
+    while (!marking_.try_acquire()) {
         if (is_covered()) return {};
-        return unexpected(clock_error{clock_errc::mark_busy});
+        // The wait is for another thread, so it takes real time even if the physical clock is a test's.
+        const steady_time now = steady_clock::now();
+        if (!deadline.has_value()) deadline = saturating_add(now, max_wait_);
+        if (now >= *deadline) return unexpected(clock_error{clock_errc::mark_busy});
+        blocking_sleeper().sleep_for(std::chrono::microseconds(250));
     }
     if (!is_far()) {
         const std::uint64_t target = rules_.target_of(physical);

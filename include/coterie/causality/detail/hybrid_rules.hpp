@@ -48,10 +48,11 @@ public:
     }
 
     /// The word after `last` and `remote`, if the clock says `now`. The zero timestamp is no remote one.
+    /// `latest` is the latest earlier reading of the clock, in milliseconds.
     template <class Duration>
     [[nodiscard]] constexpr expected<std::uint64_t, clock_error> next(
-        std::uint64_t last, hybrid_timestamp remote,
-        std::chrono::sys_time<Duration> now) const noexcept {
+        std::uint64_t last, hybrid_timestamp remote, std::chrono::sys_time<Duration> now,
+        std::uint64_t latest) const noexcept {
         const auto physical = milliseconds_of(now);
         if (!physical.has_value()) return unexpected(clock_error{physical.error()});
         const std::uint64_t there = remote.word() >> 16;
@@ -67,12 +68,22 @@ public:
         }
         const std::uint64_t word = seen + 1;
         const bool has_carried = (word & logical_mask) == 0;
-        if (has_carried && is_too_far(word >> 16, *physical)) {
-            return refuse(is_remote_last ? clock_errc::remote_too_far_ahead
-                                         : clock_errc::clock_too_far_behind,
-                          (word >> 16) - *physical);
-        }
-        return word;
+        if (!has_carried || !is_too_far(word >> 16, *physical)) return word;
+        if (is_remote_last)
+            return refuse(clock_errc::remote_too_far_ahead, (word >> 16) - *physical);
+        // After a step back all timestamps are ahead. They go on as far as they could have without that step.
+        if (latest > *physical && !is_too_far(word >> 16, latest)) return word;
+        return refuse(clock_errc::clock_too_far_behind, (word >> 16) - *physical);
+    }
+
+    /// Returns the later of `latest` and a reading, in milliseconds. Requires: `next` has accepted that reading.
+    template <class Duration>
+    static constexpr std::uint64_t later_of(std::uint64_t latest,
+                                            std::chrono::sys_time<Duration> now) noexcept {
+        const auto ms =
+            std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch());
+        const auto reading = static_cast<std::uint64_t>(ms.count());
+        return reading > latest ? reading : latest;
     }
 
     /// The word to begin after, where `mark` is what was written down last; and that time itself.
