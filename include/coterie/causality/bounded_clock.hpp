@@ -28,6 +28,7 @@
 #include <sys/timex.h>
 #endif
 
+#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>
@@ -161,7 +162,7 @@ struct clock_interval {
     friend constexpr bool operator==(const clock_interval&, const clock_interval&) = default;
 
     /// Compares two intervals: less if `a` ended before `b` began; equivalent if they are the same; unordered if they
-    /// overlap, or if one of them is not synchronised. A partial order.
+    /// overlap, or if one of them is not synchronised. A partial order: to sort intervals, pass `total_less`.
     friend constexpr std::partial_ordering operator<=>(const clock_interval& a,
                                                        const clock_interval& b) noexcept;
 };
@@ -471,5 +472,19 @@ struct coterie::detail::printer<coterie::causality::clock_error_bound> {
     static void write(auto& out, const causality::clock_error_bound& x) {
         out(x.status, ", max_error=", x.max_error.count(),
             "ns, drift_per_second=", x.drift_per_second.count(), "ns");
+    }
+};
+
+template <>
+struct coterie::causality::detail::clock_as_key<coterie::causality::clock_interval> {
+    static constexpr bool is_less(const clock_interval& a, const clock_interval& b) noexcept {
+        if (a.earliest != b.earliest) return a.earliest < b.earliest;
+        if (a.latest != b.latest) return a.latest < b.latest;
+        return a.status < b.status;
+    }
+
+    static std::uint64_t hash(const clock_interval& interval) noexcept {
+        const std::uint64_t begin = with_hash_of(0, interval.earliest.time_since_epoch().count());
+        return with_hash_of(begin, interval.latest.time_since_epoch().count());
     }
 };

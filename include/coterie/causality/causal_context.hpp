@@ -17,6 +17,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -26,6 +27,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/printer.hpp>
@@ -52,7 +54,7 @@ struct context_access;
 
 /// The set of events that a replica has seen, with gaps.
 ///
-/// A regular type, partially ordered by inclusion. Equal sets are equal values.
+/// A regular type, partially ordered by inclusion, and totally by `total_less`. Equal sets are equal values.
 /// Complexity: as version_vector, and logarithmic in the number of gaps. Thread safety: that of a value.
 template <replica_name Replica = replica_id>
 class causal_context {
@@ -409,5 +411,33 @@ struct coterie::detail::printer<coterie::causality::causal_context<Replica>> {
         const char* separator = "";
         x.for_each_range([&](const auto& range) { out(std::exchange(separator, ", "), range); });
         out("}");
+    }
+};
+
+template <class Replica>
+struct coterie::causality::detail::clock_as_key<coterie::causality::causal_context<Replica>> {
+    /// The first event that only one context has makes that one the greater.
+    static bool is_less(const causal_context<Replica>& a, const causal_context<Replica>& b) {
+        const std::optional<dot<Replica>> only_in_b = first_of(b.without(a));
+        if (!only_in_b.has_value()) return false;
+        const std::optional<dot<Replica>> only_in_a = first_of(a.without(b));
+        return !only_in_a.has_value() || *only_in_b < *only_in_a;
+    }
+
+    static std::uint64_t hash(const causal_context<Replica>& context) {
+        std::uint64_t sum = 0;
+        context.for_each_range([&sum](const dot_range<Replica>& range) {
+            sum = detail::with_hash_of(sum, dot<Replica>{range.replica, range.first});
+            sum = detail::with_hash_of(sum, range.last);
+        });
+        return sum;
+    }
+
+    static std::optional<dot<Replica>> first_of(const causal_context<Replica>& events) {
+        std::optional<dot<Replica>> first;
+        events.for_each_range([&first](const dot_range<Replica>& range) {
+            if (!first.has_value()) first = dot<Replica>{range.replica, range.first};
+        });
+        return first;
     }
 };

@@ -28,17 +28,20 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/hashable.hpp>
 #include <coterie/core/wire.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The values of one key that no later write has replaced.
 ///
-/// A regular type, partially ordered.
+/// A regular type, partially ordered. `total_less` orders it totally, if its values have a total order, or no `<` and a
+/// codec.
 /// Complexity: linear in the number of servers and of siblings. Thread safety: that of a value.
 template <std::regular Value, replica_name Replica = replica_id>
 class dotted_version_vector_set {
@@ -114,6 +117,7 @@ public:
 
 private:
     friend struct codec<dotted_version_vector_set>;
+    friend struct detail::clock_as_key<dotted_version_vector_set>;
 
     // Of a server's writes the last so many are alive: values[i] is that of counter - i.
     struct server {
@@ -251,5 +255,35 @@ struct coterie::detail::printer<coterie::causality::dotted_version_vector_set<Va
         requires can_print<Writer, std::vector<Value>> && can_print<Writer, Replica>
     static void write(Writer& out, const causality::dotted_version_vector_set<Value, Replica>& x) {
         out(x.values(), " at ", x.context());
+    }
+};
+
+template <class Value, class Replica>
+struct coterie::causality::detail::clock_as_key<
+    coterie::causality::dotted_version_vector_set<Value, Replica>> {
+    using set = dotted_version_vector_set<Value, Replica>;
+
+    static bool is_less(const set& a, const set& b) {
+        if (a.context() != b.context()) return total_less()(a.context(), b.context());
+        // Both know the same writes. The one that has removed more of them is later.
+        for (std::size_t i = 0; i < a.servers_.size(); ++i) {
+            const std::size_t in_a = a.servers_[i].values.size();
+            const std::size_t in_b = b.servers_[i].values.size();
+            if (in_a != in_b) return in_a > in_b;
+        }
+        // The sets of two keys may have other values under the same dots.
+        return std::ranges::lexicographical_compare(a.values(), b.values(),
+                                                    coterie::detail::is_less_value<Value>);
+    }
+
+    static std::uint64_t hash(const set& versions) {
+        std::uint64_t sum = detail::with_hash_of(versions.size(), versions.context());
+        if constexpr (hashable<Value>) {
+            for (const Value& value : versions.values()) {
+                // All NaNs are one value here, but their bits differ.
+                if (!coterie::detail::has_nan(value)) sum = detail::with_hash_of(sum, value);
+            }
+        }
+        return sum;
     }
 };

@@ -25,6 +25,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>
@@ -34,7 +35,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// Shows which of two events knew of the other, or that neither did.
 ///
-/// A regular type, partially ordered by causality.
+/// A regular type, partially ordered by causality. To sort it, or to use it as a key of a std::set or std::map, pass
+/// `total_less`.
 /// Complexity: as version_vector. Thread safety: that of a value.
 template <replica_name Replica = replica_id>
 class vector_clock {
@@ -91,6 +93,16 @@ private:
 // --- details ---------------------------------------------------------------------------------------
 
 vector_clock(std::initializer_list<detail::named_counter>) -> vector_clock<std::string>;
+
+template <class Replica>
+struct detail::clock_as_key<vector_clock<Replica>> {
+    static bool is_less(const vector_clock<Replica>& a, const vector_clock<Replica>& b) {
+        return total_less()(a.events(), b.events());
+    }
+    static std::uint64_t hash(const vector_clock<Replica>& clock) {
+        return clock_as_key<version_vector<Replica>>::hash(clock.events());
+    }
+};
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::causality
 

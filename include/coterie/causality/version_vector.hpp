@@ -26,6 +26,7 @@
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/detail/last_resort.hpp>
@@ -37,7 +38,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
 /// The number of events of each replica that somebody has seen.
 ///
-/// A regular type, partially ordered.
+/// A regular type, partially ordered. To sort it, or to use it as a key of a std::set or std::map, pass `total_less`.
 /// Complexity: look-ups are logarithmic in the number of replicas. Merge and comparison are linear, and fast if both
 /// have the same replicas. Thread safety: that of a value.
 template <replica_name Replica = replica_id>
@@ -133,6 +134,26 @@ namespace detail {
 struct named_counter {
     template <std::convertible_to<std::string> Name, std::integral Counter>
     named_counter(Name, Counter);
+};
+
+template <class Replica>
+struct clock_as_key<version_vector<Replica>> {
+    /// The first replica whose counters differ decides. An absent replica has the counter zero.
+    static bool is_less(const version_vector<Replica>& a, const version_vector<Replica>& b) {
+        for (std::size_t i = 0; i < a.size() && i < b.size(); ++i) {
+            if (a.replicas()[i] != b.replicas()[i]) return b.replicas()[i] < a.replicas()[i];
+            if (a.counters()[i] != b.counters()[i]) return a.counters()[i] < b.counters()[i];
+        }
+        return a.size() < b.size();
+    }
+
+    static std::uint64_t hash(const version_vector<Replica>& vector) {
+        std::uint64_t sum = 0;
+        for (const auto& [replica, counter] : vector) {
+            sum = detail::with_hash_of(detail::with_hash_of(sum, replica), counter);
+        }
+        return sum;
+    }
 };
 
 }  // namespace detail
