@@ -18,6 +18,7 @@
 #include <vector>
 
 #include <coterie/core/decode_error.hpp>
+#include <coterie/core/detail/blob.hpp>
 #include <coterie/core/detail/key_encoding.hpp>
 #include <coterie/core/detail/layout_search.hpp>
 #include <coterie/core/detail/platform.hpp>
@@ -64,12 +65,32 @@ template <encodable T>
     return out;
 }
 
+/// Returns the encoding of a value in a string. The bytes are those of `encode`, and are no text.
+template <encodable T>
+[[nodiscard]] std::string encode_to_string(const T& x) {
+    return detail::blob_string(coterie::encode(x));
+}
+
 /// Decodes a value from all of `input`.
 ///
 /// Errors: all of decode_errc. Complexity: linear in the input; memory as the limits say.
 template <encodable T>
 [[nodiscard]] constexpr expected<T, decode_error> decode(std::span<const std::byte> input,
                                                          const decode_limits& limits = {});
+
+/// Decodes a value from any contiguous bytes or characters, such as a std::string.
+template <encodable T, detail::foreign_blob Blob>
+[[nodiscard]] expected<T, decode_error> decode(const Blob& input,
+                                               const decode_limits& limits = {}) {
+    return coterie::decode<T>(detail::blob_bytes(input), limits);
+}
+
+/// Decodes a value from `size` bytes at `data`. Requires: size >= 0.
+template <encodable T, detail::blob_element Byte, std::integral Size>
+[[nodiscard]] expected<T, decode_error> decode(const Byte* data, Size size,
+                                               const decode_limits& limits = {}) {
+    return coterie::decode<T>(detail::blob_bytes(data, size), limits);
+}
 
 /// Returns the encoding of a value, if `decode` with the same limits accepts it.
 ///

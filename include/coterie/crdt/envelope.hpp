@@ -24,9 +24,11 @@
 #include <cstdint>
 #include <cstdio>
 #include <span>
+#include <string>
 #include <vector>
 
 #include <coterie/core/crc32c.hpp>
+#include <coterie/core/detail/blob.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/decoded_memory.hpp>
@@ -56,6 +58,12 @@ concept sealable = lattice<L> && encodable<L> && requires {
 /// or map of structs of these is decoded only if it is large enough that it might need padding.
 template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
+
+/// Returns the bytes of `seal` in a string. They are no text.
+template <sealable L>
+[[nodiscard]] std::string seal_to_string(const L& value) {
+    return coterie::detail::blob_string(crdt::seal(value));
+}
 
 /// Returns the result of `seal`, if `open` accepts it.
 ///
@@ -91,6 +99,31 @@ template <sealable L>
 template <sealable L>
 [[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes,
                                              const decode_limits& limits);
+
+/// Opens any contiguous bytes or characters, such as a std::string.
+template <sealable L, coterie::detail::foreign_blob Blob>
+[[nodiscard]] expected<L, decode_error> open(const Blob& bytes) {
+    return crdt::open<L>(coterie::detail::blob_bytes(bytes));
+}
+
+/// Opens any contiguous bytes or characters, within the given limits.
+template <sealable L, coterie::detail::foreign_blob Blob>
+[[nodiscard]] expected<L, decode_error> open(const Blob& bytes, const decode_limits& limits) {
+    return crdt::open<L>(coterie::detail::blob_bytes(bytes), limits);
+}
+
+/// Opens `size` bytes at `data`. Requires: size >= 0.
+template <sealable L, coterie::detail::blob_element Byte, std::integral Size>
+[[nodiscard]] expected<L, decode_error> open(const Byte* data, Size size) {
+    return crdt::open<L>(coterie::detail::blob_bytes(data, size));
+}
+
+/// Opens `size` bytes at `data`, within the given limits. Requires: size >= 0.
+template <sealable L, coterie::detail::blob_element Byte, std::integral Size>
+[[nodiscard]] expected<L, decode_error> open(const Byte* data, Size size,
+                                             const decode_limits& limits) {
+    return crdt::open<L>(coterie::detail::blob_bytes(data, size), limits);
+}
 
 // --- details ---------------------------------------------------------------------------------------
 

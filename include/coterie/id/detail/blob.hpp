@@ -3,21 +3,16 @@
 
 // Reads an id from bytes whose length is known only at run time.
 
-#include <concepts>
 #include <cstddef>
 #include <span>
 
+#include <coterie/core/detail/blob.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/id/error.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
-/// Contiguous bytes or characters.
-template <class T>
-concept blob = requires(const T& bytes) {
-    requires sizeof(*std::data(bytes)) == 1;
-    { std::size(bytes) } -> std::convertible_to<std::size_t>;
-};
+using coterie::detail::blob;
 
 template <class Id, std::size_t Size>
 expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
