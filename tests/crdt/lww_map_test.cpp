@@ -124,3 +124,12 @@ TEST_CASE("an lww_map that was moved from is empty") {
     there.for_each([&left](std::uint64_t, std::uint64_t) { ++left; });
     CHECK(left == there.size());
 }
+
+TEST_CASE("value_or returns a copy of a key's value, or the fallback if it is absent or removed") {
+    coterie::crdt::lww_map<std::string, bool, int, int> rights;
+    CHECK(rights.value_or("delete", true));
+    rights.assign(1, 1, "delete", false);
+    CHECK_FALSE(rights.value_or("delete", true));
+    rights.remove(1, 2, "delete");
+    CHECK(rights.value_or("delete", true));
+}

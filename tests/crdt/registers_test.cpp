@@ -110,3 +110,18 @@ TEST_CASE("hostile bytes of registers and sets without causality") {
     (void)t.remove(2);
     test::check_hostile_bytes(t);
 }
+
+TEST_CASE("value_or returns a copy of a register's value, or the fallback") {
+    namespace crdt = coterie::crdt;
+    crdt::lww_register<bool, int, int> is_admin;
+    CHECK(is_admin.value_or(true));
+    is_admin.assign(1, 1, true);
+    CHECK(is_admin.value_or(false));
+    is_admin.assign(1, 2, false);
+    CHECK_FALSE(is_admin.value_or(true));
+
+    CHECK(crdt::max_register<int>().value_or(7) == 7);
+    CHECK(crdt::max_register<int>().assign(0).value_or(7) == 0);
+    CHECK(crdt::min_register<std::string>().value_or("none") == "none");
+    CHECK(crdt::min_register<std::string>().assign("").value_or("none").empty());
+}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The values that an or_map returns are copies. Code that takes a temporary one for the stored value gets a warning.
+// The values that an or_map returns are copies. A change of a temporary one gets a warning, and a read gets none.
 
 #include <optional>
 #include <utility>
@@ -35,14 +35,14 @@ or_map<int, Value, int> map;
 }  // namespace
 
 // clang-format off
-void point_into_a_temporary() {
-    (void)map<position>.find_or_default(7).value();  // warning: keep the copy in a variable
-    (void)map<position>.find_or_default(7).timestamp();  // warning: keep the copy in a variable
-    (void)map<position>.find_or_default(7).writer();  // warning: keep the copy in a variable
-    (void)map<max_register<int>>.find_or_default(7).value();  // warning: keep the copy in a variable
-    (void)map<min_register<int>>.find_or_default(7).value();  // warning: keep the copy in a variable
-    (void)map<positions>.find_or_default(7).find({1, 2});  // warning: keep the copy in a variable
-    (void)std::as_const(map<position>).find(7).value().value();  // warning: keep the copy in a variable
+void read_a_temporary() {
+    (void)*map<position>.find_or_default(7).value();
+    (void)*map<position>.find_or_default(7).timestamp();
+    (void)*map<position>.find_or_default(7).writer();
+    (void)*map<max_register<int>>.find_or_default(7).value();
+    (void)*map<min_register<int>>.find_or_default(7).value();
+    (void)*map<positions>.find_or_default(7).find({1, 2});
+    (void)*std::as_const(map<position>).find(7).value().value();
 
     std::optional<position> named = map<position>.find(7);
     (void)named->value();
@@ -59,13 +59,13 @@ void ignore_a_lack_of_quota(bounded_counter<int>& seats) {
 }
 
 void use_the_arrow_of_a_temporary() {
-    (void)map<position>.find(7)->value();  // warning: keep the copy in a variable
-    (void)map<position>.find(7)->timestamp();  // warning: keep the copy in a variable
-    (void)map<position>.find(7)->writer();  // warning: keep the copy in a variable
-    (void)map<max_register<int>>.find(7)->value();  // warning: keep the copy in a variable
-    (void)map<min_register<int>>.find(7)->value();  // warning: keep the copy in a variable
-    (void)map<positions>.find(7)->find({1, 2});  // warning: keep the copy in a variable
-    (void)map<g_set<point>>.find(7)->begin();  // warning: keep the copy in a variable
+    (void)*map<position>.find(7)->value();
+    (void)*map<position>.find(7)->timestamp();
+    (void)*map<position>.find(7)->writer();
+    (void)*map<max_register<int>>.find(7)->value();
+    (void)*map<min_register<int>>.find(7)->value();
+    (void)*map<positions>.find(7)->find({1, 2});
+    (void)*map<g_set<point>>.find(7)->begin();
     map<g_counter<int>>.find(7)->increment(me).value();  // warning: or_map::update
     map<pn_counter<int>>.find(7)->increment(me, 5).value();  // warning: or_map::update
     map<pn_counter<int>>.find(7)->decrement(me).value();  // warning: or_map::update

@@ -15,6 +15,7 @@
 #include <coterie/core/hash_key.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/g_counter.hpp>
+#include <coterie/replication/last_writer_wins.hpp>
 #include <coterie/replication/replicated_map.hpp>
 #include <coterie/replication/store_event.hpp>
 #include <coterie/replication/store_message.hpp>
@@ -209,4 +210,15 @@ TEST_CASE("a deletion that some have forgotten takes nothing along", "[replicate
     s.run(1min);
     CHECK(s.read("a", "k", {.r = 3}).value.count() == 1);
     CHECK(s.at("c", "k").count() == 1);
+}
+
+TEST_CASE("value_or returns a copy of the last write, or the fallback after a deletion") {
+    replication::last_writer_wins<bool> is_admin;
+    CHECK(is_admin.value_or(true));
+    replication::write_stamp stamp{};
+    is_admin.apply(false, stamp);
+    CHECK_FALSE(is_admin.value_or(true));
+    stamp.time = causality::hybrid_timestamp::from_word(1);
+    is_admin.apply(std::nullopt, stamp);
+    CHECK(is_admin.value_or(true));
 }

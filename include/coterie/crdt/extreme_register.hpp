@@ -6,7 +6,7 @@
 //
 //   crdt::max_register<int> best;
 //   auto delta = best.assign(17);
-//   if (const int* v = best.value()) ...
+//   const int score = best.value_or(0);
 //
 // Guarantees: the largest (smallest) assignment is never lost. Loses: all others. A value with a NaN loses against
 // every value without one.
@@ -22,7 +22,6 @@
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/assigns_whole.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
@@ -44,8 +43,14 @@ public:
         return delta;
     }
 
-    /// The best value, or null before the first assignment.
-    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
+    /// Returns a copy of the best value, or `fallback` before the first assignment.
+    [[nodiscard]] T value_or(T fallback) const {
+        if (best_.has_value()) return *best_;
+        return fallback;
+    }
+
+    /// Returns a pointer to the best value, or null before the first assignment. It is valid until the register changes
+    /// or ends.
     [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     /// The least upper bound: the better of the two.

@@ -7,7 +7,7 @@
 //   crdt::lww_map<std::string, std::string> settings;
 //   settings.assign(me, *clock.now(), "theme", "dark");        // a hybrid_logical_clock's timestamps
 //   settings.remove(me, *clock.now(), "font");
-//   if (const auto* theme = settings.find("theme")) ...
+//   const std::string theme = settings.value_or("theme", "light");
 //
 // Loses, without a notice: of concurrent changes to one key all but one, as lww_register does. Costs: a row for each
 // key that was ever there. If no change may be lost, take or_map.
@@ -31,7 +31,6 @@
 #include <coterie/crdt/detail/journal.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
 #include <coterie/crdt/detail/sorted_rows.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -94,8 +93,13 @@ public:
             found != nullptr ? &detail::value_in(*found).timestamp : nullptr, now);
     }
 
-    /// Returns the value of a key, or null.
-    COTERIE_DETAIL_POINTS_INSIDE(find, (const Key& key), (key))
+    /// Returns a copy of the value of a key, or `fallback` if the key has none.
+    [[nodiscard]] Value value_or(const Key& key, Value fallback) const {
+        if (const Value* const found = find(key)) return *found;
+        return fallback;
+    }
+
+    /// Returns a pointer to the value of a key, or null. It is valid until the map changes or ends.
     [[nodiscard]] const Value* find(const Key& key) const {
         const held_row* const found = rows_.find(key);
         return found != nullptr ? value_of(*found) : nullptr;

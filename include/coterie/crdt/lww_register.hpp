@@ -6,7 +6,7 @@
 //
 //   crdt::lww_register<std::string> name;
 //   name.assign(me, *clock.now(), "Ann");                      // a hybrid_logical_clock's timestamps
-//   if (const std::string* v = name.value()) ...
+//   std::cout << name.value_or("nobody");
 //
 // Loses, without a notice: all concurrent assignments but one. If clocks disagree, a later assignment may also lose
 // against an earlier one of a replica whose clock is ahead. If that matters, take mv_register, which keeps them. The
@@ -31,7 +31,6 @@
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/assigns_whole.hpp>
 #include <coterie/crdt/detail/next_timestamp.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
@@ -67,15 +66,19 @@ public:
         return detail::next_timestamp(timestamp(), now);
     }
 
-    /// Returns the value, or null before the first assignment. The first assignment wins over none, whatever its
-    /// timestamp is.
-    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
+    /// Returns a copy of the value, or `fallback` before the first assignment. The first assignment wins over none,
+    /// whatever its timestamp is.
+    [[nodiscard]] T value_or(T fallback) const {
+        if (const T* const found = value()) return *found;
+        return fallback;
+    }
+
+    /// Returns a pointer to the value, or null before the first assignment. As a bool it says only whether there is a
+    /// value, so prefer `value_or`. This pointer and the next two are valid until the register changes or ends.
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
     /// Returns the timestamp of the assignment, or null.
-    COTERIE_DETAIL_POINTS_INSIDE(timestamp, (), ())
     [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
     /// Returns the replica that made the assignment, or null.
-    COTERIE_DETAIL_POINTS_INSIDE(writer, (), ())
     [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     /// Takes the later assignment of both states.

@@ -161,8 +161,8 @@ public:
     }
     /// Returns the same in a class derived from `std::optional<Value>`, which warns of `find(key)->increment(me)`.
     ///
-    /// There is no warning for a const map, for `find_or_default(key).increment(me)`, for a `begin` without `->`, for a type
-    /// of your own, or for the fields of a struct.
+    /// There is no warning for a const map, for `find_or_default(key).increment(me)`, for a type of your own, or for the
+    /// fields of a struct. A pointer or an iterator into the result is valid only while that copy lives.
     [[nodiscard]] auto find(const Key& key)
         requires detail::library_crdt<Value>
     {

@@ -28,7 +28,13 @@ public:
     using update = std::optional<T>;
     static constexpr bool needs_state = false;
 
-    /// Returns the value, or null if there is none.
+    /// Returns a copy of the value, or `fallback` if there is none.
+    [[nodiscard]] T value_or(T fallback) const {
+        if (const T* const found = value()) return *found;
+        return fallback;
+    }
+
+    /// Returns a pointer to the value, or null if there is none.
     [[nodiscard]] const T* value() const noexcept {
         const std::optional<T>* const last = last_.value();
         return last != nullptr && last->has_value() ? &**last : nullptr;

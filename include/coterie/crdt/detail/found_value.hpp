@@ -2,7 +2,8 @@
 #pragma once
 
 // The result of or_map::find. The `->` of a std::optional yields an lvalue even on a temporary, so a CRDT
-// cannot tell `map.find(key)->increment(me)` from the update of a named copy. This optional can.
+// cannot tell `map.find(key)->increment(me)` from the update of a named copy. This optional can, and warns.
+// A read gets no warning, because `*map.find(key)->value()` is correct.
 
 #include <cstddef>
 #include <optional>
@@ -10,12 +11,16 @@
 #include <utility>
 
 #include <coterie/causality/version_vector.hpp>
+#include <coterie/core/detail/deprecated.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
 #include <coterie/crdt/detail/amount.hpp>
-#include <coterie/crdt/detail/temporary.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/crdt/wire_type.hpp>
+
+#define COTERIE_DETAIL_LOST    \
+    COTERIE_DETAIL_DEPRECATED( \
+        "this changes only a temporary copy: call or_map::update, or name the copy")
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -27,7 +32,7 @@ concept library_crdt =
 template <class Value>
 class temporary;
 
-/// Hides the functions of a CRDT that must not be called on a temporary. Only those that are called have to exist.
+/// Hides the updates of a CRDT, which are lost on a temporary. Only those that are called have to exist.
 template <template <class...> class Crdt, class... Arguments>
 class temporary<Crdt<Arguments...>> : public Crdt<Arguments...> {
     using base = Crdt<Arguments...>;
@@ -70,19 +75,11 @@ public:
         return base::forget_removes(stable);
     }
 
-    static constexpr bool is_register = requires(const base& x) { *x.value(); };
-    static constexpr bool is_lww_map = base::type_on_wire == wire_type::lww_map;
-
-    COTERIE_DETAIL_DANGLES auto begin() { return base::begin(); }
-    COTERIE_DETAIL_DANGLES auto timestamp() { return base::timestamp(); }
-    COTERIE_DETAIL_DANGLES auto writer() { return base::writer(); }
-    COTERIE_DETAIL_DANGLES auto value() requires is_register { return base::value(); }
-    COTERIE_DETAIL_DANGLES auto find(element key) requires is_lww_map { return base::find(key); }
-    [[nodiscard]] auto value() const { return base::value(); }
-    [[nodiscard]] auto find(element key) requires(!is_lww_map) { return base::find(key); }
     [[nodiscard]] decltype(auto) context() { return static_cast<base&&>(*this).context(); }
     // clang-format on
 };
+
+#undef COTERIE_DETAIL_LOST
 
 /// A std::optional that gives out no reference while it is a temporary.
 template <class Value>
