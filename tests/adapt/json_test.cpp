@@ -83,9 +83,6 @@ std::string error_of(const std::string& text) {
     return "no error";
 }
 
-template <class T>
-concept can_be_read = requires(const json& j) { j.get<T>(); };
-
 }  // namespace
 
 TEST_CASE("ids are strings in JSON") {
@@ -156,8 +153,13 @@ TEST_CASE("a CRDT gives its value to JSON, and cannot be read from it") {
     CHECK(json(crdt::mv_register<int>().assign(ann, 4).value()).dump() == "[4]");
     CHECK(json(crdt::lww_map<std::pair<int, int>, bool>().assign(ann, {}, {1, 2}, true)).dump() ==
           "[[[1,2],true]]");
-    STATIC_REQUIRE(can_be_read<id::ulid>);
-    STATIC_REQUIRE_FALSE(can_be_read<crdt::g_set<int>>);
+}
+
+TEST_CASE("JSON compares with the value of a CRDT") {
+    const auto set = crdt::g_set<int>().add(5);
+    CHECK(json::parse("[5]") == set);
+    CHECK(set != json::parse("[6]"));
+    CHECK(nlohmann::ordered_json::parse(R"({"calls":0,"is_open":true})") == switchboard());
 }
 
 TEST_CASE("a retry policy is read from JSON") {

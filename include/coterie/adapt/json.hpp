@@ -20,6 +20,8 @@
 // from 0 to 1. A missing key takes its default even with `get_to`; in `throttled`, it takes the value from `backoff`.
 // unlimited_attempts is 4294967295.
 
+#include <concepts>
+#include <type_traits>
 #include <utility>
 
 #include <nlohmann/json.hpp>  // IWYU pragma: export
@@ -60,4 +62,23 @@ struct nlohmann::adl_serializer<T, void> {
                                           read);
         x = std::move(read);
     }
+
+    template <class Json>
+        requires coterie::detail::library_crdt<T>
+    static void from_json(const Json& /*value*/, T& /*x*/) {
+        static_assert(!std::is_class_v<Json>,
+                      "a CRDT cannot be read from JSON, which omits its metadata: send or store it "
+                      "with coterie::encode, and read it with coterie::decode");
+    }
 };
+
+namespace nlohmann {
+
+/// Compares JSON with the value of a CRDT. The `from_json` above lets JSON convert to a CRDT, so `==` would be ambiguous.
+template <class Json, coterie::detail::library_crdt T>
+    requires std::same_as<Json, json> || std::same_as<Json, ordered_json>
+bool operator==(const Json& value, const T& x) {
+    return value == Json(x);
+}
+
+}  // namespace nlohmann
