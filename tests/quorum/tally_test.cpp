@@ -159,3 +159,25 @@ TEST_CASE("verdicts have words") {
     CHECK(describe(verdict::reached) == std::string("reached"));
     CHECK(describe(verdict::impossible) == std::string("impossible"));
 }
+
+TEST_CASE("a tally over nodes that count from one survives any one failure") {
+    namespace quorum = coterie::quorum;
+    constexpr auto replicas = quorum::node_set::of({1, 2, 3});
+    STATIC_REQUIRE(replicas.word() == 0b1110);
+    for (const unsigned down : replicas) {
+        quorum::tally votes(quorum::majority_of(replicas), replicas);
+        votes.failed(down);
+        for (const unsigned node : replicas) votes.answered(node);
+        CHECK(votes.state() == quorum::verdict::reached);
+    }
+}
+
+// This pins a documented limit: a tally cannot tell a misnumbered node from one that was not asked.
+TEST_CASE("a tally of node_set::all(3) ignores node 3") {
+    namespace quorum = coterie::quorum;
+    constexpr auto asked = quorum::node_set::all(3);
+    quorum::tally votes(quorum::majority_of(asked), asked);
+    votes.failed(1);
+    votes.answered(2);
+    CHECK(votes.answered(3) == quorum::verdict::possible);
+}

@@ -11,6 +11,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 
 #include <coterie/core/assert.hpp>
 #include <coterie/core/error.hpp>
@@ -39,6 +40,13 @@ public:
     [[nodiscard]] static constexpr node_set all(unsigned n) {
         COTERIE_ASSERT(n <= max_nodes);
         return n == 0 ? node_set() : node_set(~std::uint64_t{0} >> (max_nodes - n));
+    }
+
+    /// Returns the nodes with these numbers: `node_set::of({1, 2, 3})`. Requires: each is below 64.
+    [[nodiscard]] static constexpr node_set of(std::initializer_list<unsigned> nodes) {
+        node_set set;
+        for (const unsigned node : nodes) set.insert(node);
+        return set;
     }
 
     /// Returns the members as bits. Node 0 is the least significant bit.

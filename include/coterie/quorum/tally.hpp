@@ -4,7 +4,8 @@
 // Counts the answers and failures of one request, and says whether they are enough. It says `reached` with the answer
 // that completes a quorum. It says `impossible` with the failure after which no quorum is left. Both are final.
 //
-//   quorum::tally votes(quorum::majority_of(quorum::node_set::all(5)), quorum::node_set::all(5));
+//   const auto replicas = quorum::node_set::of({1, 2, 3});     // node_set::all(3) is 0, 1 and 2
+//   quorum::tally votes(quorum::majority_of(replicas), replicas);
 //   switch (votes.answered(from)) { case quorum::verdict::reached: ... }
 //
 // A rule says which sets of nodes are quorums. It is any type with a monotone `is_quorum(node_set)`. This header has
