@@ -108,6 +108,22 @@ bool names_delay(const std::vector<name_word>& words, std::size_t i) {
             is_among(words[i - 1].text, " response trip roundtrip "));
 }
 
+/// Returns whether a name says that its numbers are whole round trips.
+bool names_round_trip(const std::vector<name_word>& words) {
+    bool is_named = false;
+    for (std::size_t i = 0; i < words.size(); ++i) {
+        const name_word& word = words[i];
+        const std::string joined = i == 0 ? "" : words[i - 1].text + word.text;
+        const bool is_one_way = is_among(word.text, " half halved oneway ") || joined == "oneway" ||
+                                (word.before == '/' && word.text == "2");
+        if (is_one_way) return false;
+        is_named |=
+            is_among(word.text, " rtt rtts srtt ping roundtrip roundtrips roundtriptime ") ||
+            is_among(joined, " roundtrip roundtrips ");
+    }
+    return is_named;
+}
+
 /// Returns whether a word is common in headers and surely no unit.
 bool is_plain_word(std::string_view word) {
     return std::ranges::all_of(word, is_digit) ||
@@ -233,6 +249,7 @@ bool is_summary_label(std::string_view cell) {
 column_meaning meaning_of(std::string_view name) {
     column_meaning meaning;
     const std::vector<name_word> words = words_of(name);
+    meaning.is_round_trip = names_round_trip(words);
     bool is_timestamp = false;
     for (std::size_t i = 0; i < words.size(); ++i) {
         const name_word& word = words[i];

@@ -40,9 +40,10 @@ struct quantity {
 
 /// What the name of a column, or a title, says about the numbers.
 struct column_meaning {
-    bool is_delay = false;      ///< "rtt", "read latency (ms)"
-    bool may_be_delay = false;  ///< also "latency_p99" and "read_ms"
-    bool is_count = false;      ///< "count", "percentile": a row is not one sample
+    bool is_delay = false;       ///< "rtt", "read latency (ms)"
+    bool may_be_delay = false;   ///< also "latency_p99" and "read_ms"
+    bool is_round_trip = false;  ///< "rtt_ms", "ping", "round trip"; not "half_rtt" or "rtt/2"
+    bool is_count = false;       ///< "count", "percentile": a row is not one sample
     const time_unit* unit = nullptr;
     bool is_unit_unclear = false;   ///< "latency_us_east", "latency (ticks)"
     bool has_unknown_word = false;  ///< "latence en microsecondes": the word may be a unit

@@ -195,6 +195,13 @@ void flatten(text_table& table) {
     table.header = table.units = {};
 }
 
+/// A header that is only a unit has the name of its column on the line above.
+bool has_round_trips(const text_table& table, std::size_t column) {
+    const std::string_view header = table.header[column];
+    const bool is_named_above = find_unit(header) != nullptr && !table.notes.empty();
+    return meaning_of(is_named_above ? table.notes.back()[column] : header).is_round_trip;
+}
+
 measured_delays delays_of_table(text_table table, const table_options& given) {
     if (table.rows.empty()) return summarize({}, "", {});
     require_uniform_commas(table, given);
@@ -224,6 +231,8 @@ measured_delays delays_of_table(text_table table, const table_options& given) {
                    fmt::format("contradicts --unit {}; leave the option out", given.unit));
     }
     if (unit == nullptr) unit = find_unit("ms");
+    const bool is_round_trip = has_round_trips(table, chosen.delays);
+    if (is_round_trip) how += ", round trips halved";
     if (const std::size_t skipped = table.notes.size(); skipped > 0)
         how += fmt::format(", {} {} of text skipped", skipped, skipped == 1 ? "line" : "lines");
 
@@ -234,7 +243,7 @@ measured_delays delays_of_table(text_table table, const table_options& given) {
         const double ms = std::abs(numbers[i].value) * own.times / own.over;
         if (!std::isfinite(ms))
             refuse_row(table.rows[i], table.rows[i][chosen.delays], "too large for a delay");
-        delays.insert(delays.end(), counts[i], delay(ms));
+        delays.insert(delays.end(), counts[i], delay(is_round_trip ? ms / 2 : ms));
     }
     table.warnings.insert(table.warnings.end(), chosen.warnings.begin(), chosen.warnings.end());
     return summarize(std::move(delays), how, std::move(table.warnings));
