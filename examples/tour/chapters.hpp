@@ -50,4 +50,7 @@ report fencing_tokens(const run_options& options);
 /// Runs one fault script twice with the same seed, and once with another.
 report simulation(const run_options& options);
 
+/// Stamps the messages of three servers by wall, Lamport, hybrid and vector clocks.
+report logical_clocks(const run_options& options);
+
 }  // namespace tour

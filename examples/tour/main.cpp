@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSL-1.0
 
-// The tour: ten chapters, each of which runs one part of the library and prints one screen of 24 lines by 80 columns.
+// The tour: eleven chapters, each of which runs one part of the library and prints one screen of 24 lines by 80 columns.
 // This file holds the table of chapters, their common layout and the command line.
 
 #include <cstddef>
@@ -93,6 +93,12 @@ constexpr chapter chapters[] = {
      .header = "include/coterie/sim/world.hpp",
      .page = "docs/sim.md",
      .diagram = "tour.svg"},
+    // Scripts name chapters by their numbers, so a new chapter goes last.
+    {.title = "Logical clocks: Lamport, hybrid and vector clocks",
+     .problem = "Machines' clocks disagree, so a reply can get an earlier time than its question.",
+     .run = tour::logical_clocks,
+     .header = "include/coterie/causality.hpp",
+     .page = "docs/causality.md"},
 };
 
 // The partition was chapter 6 in the first release, and the only chapter that drew. Today's chapter 6 draws nothing, so
@@ -227,9 +233,9 @@ void print_whole_tour(chapter_printer& printer, std::string_view command,
 int run(int argc, char** argv) {
     CLI::App app{"", "tour"};
     examples::set_help_text(
-        app, {.summary = "Runs a tour of coterie in ten chapters.",
+        app, {.summary = "Runs a tour of coterie in eleven chapters.",
               .details = "They show ids, CRDTs, quorums, retries, SWIM, replication, Raft, fencing "
-                         "tokens and deterministic simulation.",
+                         "tokens, deterministic simulation and logical clocks.",
               .example = "tour --chapter 8 --diagram raft.svg"});
     bool list = false;
     std::size_t number = 0;
