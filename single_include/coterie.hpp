@@ -97,8 +97,9 @@
 #ifdef __linux__
 #include <sys/timex.h>
 #endif
-#include <cstdio>
-#include <cstdlib>
+#include <cstddef>
+#include <bit>
+#include <cstring>
 
 // <coterie/core/detail/platform.hpp>
 #if !defined(__cpp_concepts) || __cpp_concepts < 201907L || \
@@ -171,6 +172,139 @@
 #define COTERIE_DETAIL_PROCESS_WIDE
 #endif
 
+// <coterie/core/detail/bits.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <std::unsigned_integral T>
+[[nodiscard]] constexpr T byteswap(T value) noexcept {
+#ifdef __GNUC__
+    if constexpr (sizeof(T) == 8) return __builtin_bswap64(value);
+    if constexpr (sizeof(T) == 4) return __builtin_bswap32(value);
+#endif
+    T reversed = 0;
+    for (std::size_t i = 0; i < sizeof(T); ++i)
+        reversed = static_cast<T>(reversed << 8 | (value >> (8 * i) & 0xFF));
+    return reversed;
+}
+
+template <std::unsigned_integral T, std::endian Order>
+[[nodiscard]] constexpr T load(const std::byte* from) noexcept {
+    T value = 0;
+    if (std::is_constant_evaluated()) {
+        for (std::size_t i = 0; i < sizeof(T); ++i) {
+            const std::size_t at = Order == std::endian::big ? i : sizeof(T) - 1 - i;
+            value = static_cast<T>(static_cast<std::uint64_t>(value) << 8 |
+                                   std::to_integer<std::uint64_t>(from[at]));
+        }
+    } else {
+        std::memcpy(&value, from, sizeof(T));
+        if constexpr (Order != std::endian::native) value = byteswap(value);
+    }
+    return value;
+}
+
+template <std::endian Order, std::unsigned_integral T>
+constexpr void store(T value, std::byte* to) noexcept {
+    if (std::is_constant_evaluated()) {
+        for (std::size_t i = 0; i < sizeof(T); ++i) {
+            const std::size_t at = Order == std::endian::big ? sizeof(T) - 1 - i : i;
+            to[at] = static_cast<std::byte>(static_cast<std::uint64_t>(value) >> (8 * i) & 0xFF);
+        }
+    } else {
+        if constexpr (Order != std::endian::native) value = byteswap(value);
+        std::memcpy(to, &value, sizeof(T));
+    }
+}
+
+inline void prefetch(const void* at) noexcept {
+#ifdef __GNUC__
+    __builtin_prefetch(at);
+
+    __asm__ __volatile__("");
+#else
+    (void)at;
+#endif
+}
+
+[[nodiscard]] constexpr std::uint64_t mix64(std::uint64_t x) noexcept {
+    x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9U;
+    x = (x ^ (x >> 27)) * 0x94D049BB133111EBU;
+    return x ^ (x >> 31);
+}
+
+struct product128 {
+    std::uint64_t high;
+    std::uint64_t low;
+};
+
+[[nodiscard]] constexpr product128 multiply(std::uint64_t a, std::uint64_t b) noexcept {
+#ifdef __SIZEOF_INT128__
+    __extension__ using wide = unsigned __int128;
+    const wide product = static_cast<wide>(a) * b;
+    return {static_cast<std::uint64_t>(product >> 64), static_cast<std::uint64_t>(product)};
+#else
+    const std::uint64_t a0 = a & 0xFFFFFFFF, a1 = a >> 32, b0 = b & 0xFFFFFFFF, b1 = b >> 32;
+    const std::uint64_t low = a0 * b0;
+    const std::uint64_t mid = a1 * b0 + (low >> 32);
+    const std::uint64_t cross = a0 * b1 + (mid & 0xFFFFFFFF);
+    return {a1 * b1 + (mid >> 32) + (cross >> 32), cross << 32 | (low & 0xFFFFFFFF)};
+#endif
+}
+
+}
+#include <optional>
+
+// <coterie/core/hashable.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class T>
+concept hashable = std::equality_comparable<T> && requires(const T& x) {
+    { std::hash<T>()(x) } -> std::convertible_to<std::size_t>;
+};
+
+}
+
+// <coterie/causality/total_less.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality {
+
+namespace detail {
+
+template <class Clock>
+struct clock_as_key {};
+
+template <class Clock>
+concept keyable_clock = requires(const Clock& clock) { clock_as_key<Clock>::hash(clock); };
+
+template <class T>
+constexpr std::uint64_t with_hash_of(std::uint64_t hash, const T& value) {
+    return coterie::detail::mix64(hash + 0x9E3779B97F4A7C15U + std::hash<T>()(value));
+}
+
+}
+
+struct total_less {
+
+    template <detail::keyable_clock Clock>
+    [[nodiscard]] constexpr bool operator()(const Clock& a, const Clock& b) const {
+        return detail::clock_as_key<Clock>::is_less(a, b);
+    }
+};
+
+}
+
+template <coterie::causality::detail::keyable_clock Clock>
+struct std::hash<Clock> {
+
+    using compares_all_bytes = void;
+
+    constexpr std::size_t operator()(const Clock& clock) const {
+        return static_cast<std::size_t>(
+            coterie::causality::detail::clock_as_key<Clock>::hash(clock));
+    }
+};
+#include <cstdio>
+#include <cstdlib>
+
 // <coterie/core/assert.hpp>
 #ifndef COTERIE_ASSERT
 
@@ -230,6 +364,7 @@ inline assert_handler set_assert_handler(assert_handler handler) noexcept {
 
 }
 #include <ratio>
+#include <string_view>
 
 #ifdef __linux__
 #include <time.h>
@@ -300,10 +435,8 @@ private:
 #define COTERIE_DETAIL_DEPRECATED_HEADER(successor) \
     COTERIE_DETAIL_PRAGMA(message("This header is deprecated. Use <" successor ">."))
 #endif
-#include <cstddef>
 #include <span>
 #include <string>
-#include <string_view>
 
 // <coterie/core/detail/unexpected_stand_in.hpp>
 #if !COTERIE_HAS_STD_EXPECTED
@@ -1354,6 +1487,11 @@ inline std::chrono::nanoseconds coarse_clock::resolution() noexcept {
 
 namespace detail {
 
+template <class Clock>
+inline constexpr bool shows_machine_time =
+    std::is_same_v<Clock, system_clock> || std::is_same_v<Clock, coarse_clock> ||
+    std::is_same_v<Clock, std::chrono::system_clock>;
+
 template <class... Units, class Rep, class Period>
 constexpr bool is_wrapped_maximum_of(std::chrono::duration<Rep, Period> d) noexcept {
     return ((static_cast<std::uint64_t>(Units::max().count()) *
@@ -1391,9 +1529,16 @@ constexpr std::chrono::nanoseconds saturating_product(std::chrono::nanoseconds d
 
 }
 
-#define COTERIE_DETAIL_REFUSE_OVERFLOW(field)    \
-    if (::coterie::detail::is_overflowed(field)) \
-    return #field ": expected coterie::no_limit, not the negative value that max() overflows to"
+#define COTERIE_DETAIL_OVERFLOWED                                                       \
+    ": expected a time, but coterie::no_limit or max() was held in a coarser unit and " \
+    "overflowed; hold it in std::chrono::nanoseconds, or in the option's own type"
+
+#define COTERIE_DETAIL_REFUSE_OVERFLOW(field) \
+    if (::coterie::detail::is_overflowed(field)) return #field COTERIE_DETAIL_OVERFLOWED
+
+#define COTERIE_DETAIL_REFUSE_OVERFLOW_IN(member, message)                \
+    if (::std::string_view(message).ends_with(COTERIE_DETAIL_OVERFLOWED)) \
+    return #member COTERIE_DETAIL_OVERFLOWED
 
 #define COTERIE_DETAIL_REFUSE_NO_LIMIT(field, reason)                              \
     if ((field) == ::coterie::no_limit || ::coterie::detail::is_overflowed(field)) \
@@ -1813,6 +1958,20 @@ struct coterie::detail::printer<coterie::causality::clock_error_bound> {
             "ns, drift_per_second=", x.drift_per_second.count(), "ns");
     }
 };
+
+template <>
+struct coterie::causality::detail::clock_as_key<coterie::causality::clock_interval> {
+    static constexpr bool is_less(const clock_interval& a, const clock_interval& b) noexcept {
+        if (a.earliest != b.earliest) return a.earliest < b.earliest;
+        if (a.latest != b.latest) return a.latest < b.latest;
+        return a.status < b.status;
+    }
+
+    static std::uint64_t hash(const clock_interval& interval) noexcept {
+        const std::uint64_t begin = with_hash_of(0, interval.earliest.time_since_epoch().count());
+        return with_hash_of(begin, interval.latest.time_since_epoch().count());
+    }
+};
 #include <algorithm>
 #include <vector>
 #include <atomic>
@@ -1953,89 +2112,6 @@ private:
 
     mutable std::atomic<state> state_ = state::loose;
 };
-
-}
-#include <bit>
-#include <cstring>
-
-// <coterie/core/detail/bits.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <std::unsigned_integral T>
-[[nodiscard]] constexpr T byteswap(T value) noexcept {
-#ifdef __GNUC__
-    if constexpr (sizeof(T) == 8) return __builtin_bswap64(value);
-    if constexpr (sizeof(T) == 4) return __builtin_bswap32(value);
-#endif
-    T reversed = 0;
-    for (std::size_t i = 0; i < sizeof(T); ++i)
-        reversed = static_cast<T>(reversed << 8 | (value >> (8 * i) & 0xFF));
-    return reversed;
-}
-
-template <std::unsigned_integral T, std::endian Order>
-[[nodiscard]] constexpr T load(const std::byte* from) noexcept {
-    T value = 0;
-    if (std::is_constant_evaluated()) {
-        for (std::size_t i = 0; i < sizeof(T); ++i) {
-            const std::size_t at = Order == std::endian::big ? i : sizeof(T) - 1 - i;
-            value = static_cast<T>(static_cast<std::uint64_t>(value) << 8 |
-                                   std::to_integer<std::uint64_t>(from[at]));
-        }
-    } else {
-        std::memcpy(&value, from, sizeof(T));
-        if constexpr (Order != std::endian::native) value = byteswap(value);
-    }
-    return value;
-}
-
-template <std::endian Order, std::unsigned_integral T>
-constexpr void store(T value, std::byte* to) noexcept {
-    if (std::is_constant_evaluated()) {
-        for (std::size_t i = 0; i < sizeof(T); ++i) {
-            const std::size_t at = Order == std::endian::big ? sizeof(T) - 1 - i : i;
-            to[at] = static_cast<std::byte>(static_cast<std::uint64_t>(value) >> (8 * i) & 0xFF);
-        }
-    } else {
-        if constexpr (Order != std::endian::native) value = byteswap(value);
-        std::memcpy(to, &value, sizeof(T));
-    }
-}
-
-inline void prefetch(const void* at) noexcept {
-#ifdef __GNUC__
-    __builtin_prefetch(at);
-
-    __asm__ __volatile__("");
-#else
-    (void)at;
-#endif
-}
-
-[[nodiscard]] constexpr std::uint64_t mix64(std::uint64_t x) noexcept {
-    x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9U;
-    x = (x ^ (x >> 27)) * 0x94D049BB133111EBU;
-    return x ^ (x >> 31);
-}
-
-struct product128 {
-    std::uint64_t high;
-    std::uint64_t low;
-};
-
-[[nodiscard]] constexpr product128 multiply(std::uint64_t a, std::uint64_t b) noexcept {
-#ifdef __SIZEOF_INT128__
-    __extension__ using wide = unsigned __int128;
-    const wide product = static_cast<wide>(a) * b;
-    return {static_cast<std::uint64_t>(product >> 64), static_cast<std::uint64_t>(product)};
-#else
-    const std::uint64_t a0 = a & 0xFFFFFFFF, a1 = a >> 32, b0 = b & 0xFFFFFFFF, b1 = b >> 32;
-    const std::uint64_t low = a0 * b0;
-    const std::uint64_t mid = a1 * b0 + (low >> 32);
-    const std::uint64_t cross = a0 * b1 + (mid & 0xFFFFFFFF);
-    return {a1 * b1 + (mid >> 32) + (cross >> 32), cross << 32 | (low & 0xFFFFFFFF)};
-#endif
-}
 
 }
 
@@ -2474,7 +2550,6 @@ private:
 };
 
 }
-#include <optional>
 
 // <coterie/causality/error.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -2502,16 +2577,6 @@ inline constexpr std::uint64_t max_counter = ~std::uint64_t{0} >> 1;
 
 }
 #include <array>
-
-// <coterie/core/hashable.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <class T>
-concept hashable = std::equality_comparable<T> && requires(const T& x) {
-    { std::hash<T>()(x) } -> std::convertible_to<std::size_t>;
-};
-
-}
 
 // <coterie/causality/replica_id.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -2820,6 +2885,37 @@ namespace detail {
     return {.max_bytes = bytes, .max_elements = bytes, .max_depth = 1024, .max_memory = memory};
 }
 
+}
+
+}
+
+// <coterie/core/detail/blob.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+concept blob = requires(const T& bytes) {
+    requires sizeof(*std::data(bytes)) == 1;
+    { std::size(bytes) } -> std::convertible_to<std::size_t>;
+};
+
+template <class T>
+concept foreign_blob = blob<T> && !std::convertible_to<const T&, std::span<const std::byte>>;
+
+template <class T>
+concept blob_element = std::is_void_v<T> || sizeof(T) == 1;
+
+std::span<const std::byte> blob_bytes(const void* data, std::integral auto size) noexcept {
+    COTERIE_ASSERT(std::cmp_greater_equal(size, 0) &&
+                   "check the result of a read for an error first");
+    return {static_cast<const std::byte*>(data), static_cast<std::size_t>(size)};
+}
+
+std::span<const std::byte> blob_bytes(const blob auto& bytes) noexcept {
+    return detail::blob_bytes(std::data(bytes), std::size(bytes));
+}
+
+inline std::string blob_string(std::span<const std::byte> bytes) {
+    return {static_cast<const char*>(static_cast<const void*>(bytes.data())), bytes.size()};
 }
 
 }
@@ -3434,8 +3530,25 @@ template <encodable T>
 }
 
 template <encodable T>
+[[nodiscard]] std::string encode_to_string(const T& x) {
+    return detail::blob_string(coterie::encode(x));
+}
+
+template <encodable T>
 [[nodiscard]] constexpr expected<T, decode_error> decode(std::span<const std::byte> input,
                                                          const decode_limits& limits = {});
+
+template <encodable T, detail::foreign_blob Blob>
+[[nodiscard]] expected<T, decode_error> decode(const Blob& input,
+                                               const decode_limits& limits = {}) {
+    return coterie::decode<T>(detail::blob_bytes(input), limits);
+}
+
+template <encodable T, detail::blob_element Byte, std::integral Size>
+[[nodiscard]] expected<T, decode_error> decode(const Byte* data, Size size,
+                                               const decode_limits& limits = {}) {
+    return coterie::decode<T>(detail::blob_bytes(data, size), limits);
+}
 
 template <encodable T>
 [[nodiscard]] COTERIE_DETAIL_CONSTEXPR expected<std::vector<std::byte>, decode_error> try_encode(
@@ -4079,6 +4192,26 @@ struct named_counter {
     named_counter(Name, Counter);
 };
 
+template <class Replica>
+struct clock_as_key<version_vector<Replica>> {
+
+    static bool is_less(const version_vector<Replica>& a, const version_vector<Replica>& b) {
+        for (std::size_t i = 0; i < a.size() && i < b.size(); ++i) {
+            if (a.replicas()[i] != b.replicas()[i]) return b.replicas()[i] < a.replicas()[i];
+            if (a.counters()[i] != b.counters()[i]) return a.counters()[i] < b.counters()[i];
+        }
+        return a.size() < b.size();
+    }
+
+    static std::uint64_t hash(const version_vector<Replica>& vector) {
+        std::uint64_t sum = 0;
+        for (const auto& [replica, counter] : vector) {
+            sum = detail::with_hash_of(detail::with_hash_of(sum, replica), counter);
+        }
+        return sum;
+    }
+};
+
 }
 
 version_vector(std::initializer_list<detail::named_counter>) -> version_vector<std::string>;
@@ -4445,6 +4578,34 @@ struct coterie::detail::printer<coterie::causality::causal_context<Replica>> {
     }
 };
 
+template <class Replica>
+struct coterie::causality::detail::clock_as_key<coterie::causality::causal_context<Replica>> {
+
+    static bool is_less(const causal_context<Replica>& a, const causal_context<Replica>& b) {
+        const std::optional<dot<Replica>> only_in_b = first_of(b.without(a));
+        if (!only_in_b.has_value()) return false;
+        const std::optional<dot<Replica>> only_in_a = first_of(a.without(b));
+        return !only_in_a.has_value() || *only_in_b < *only_in_a;
+    }
+
+    static std::uint64_t hash(const causal_context<Replica>& context) {
+        std::uint64_t sum = 0;
+        context.for_each_range([&sum](const dot_range<Replica>& range) {
+            sum = detail::with_hash_of(sum, dot<Replica>{range.replica, range.first});
+            sum = detail::with_hash_of(sum, range.last);
+        });
+        return sum;
+    }
+
+    static std::optional<dot<Replica>> first_of(const causal_context<Replica>& events) {
+        std::optional<dot<Replica>> first;
+        events.for_each_range([&first](const dot_range<Replica>& range) {
+            if (!first.has_value()) first = dot<Replica>{range.replica, range.first};
+        });
+        return first;
+    }
+};
+
 // <coterie/causality/clock_error.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
 
@@ -4648,6 +4809,7 @@ public:
 
 private:
     friend struct codec<dotted_version_vector_set>;
+    friend struct detail::clock_as_key<dotted_version_vector_set>;
 
     struct server {
         Replica replica;
@@ -4777,6 +4939,36 @@ struct coterie::detail::printer<coterie::causality::dotted_version_vector_set<Va
         requires can_print<Writer, std::vector<Value>> && can_print<Writer, Replica>
     static void write(Writer& out, const causality::dotted_version_vector_set<Value, Replica>& x) {
         out(x.values(), " at ", x.context());
+    }
+};
+
+template <class Value, class Replica>
+struct coterie::causality::detail::clock_as_key<
+    coterie::causality::dotted_version_vector_set<Value, Replica>> {
+    using set = dotted_version_vector_set<Value, Replica>;
+
+    static bool is_less(const set& a, const set& b) {
+        if (a.context() != b.context()) return total_less()(a.context(), b.context());
+
+        for (std::size_t i = 0; i < a.servers_.size(); ++i) {
+            const std::size_t in_a = a.servers_[i].values.size();
+            const std::size_t in_b = b.servers_[i].values.size();
+            if (in_a != in_b) return in_a > in_b;
+        }
+
+        return std::ranges::lexicographical_compare(a.values(), b.values(),
+                                                    coterie::detail::is_less_value<Value>);
+    }
+
+    static std::uint64_t hash(const set& versions) {
+        std::uint64_t sum = detail::with_hash_of(versions.size(), versions.context());
+        if constexpr (hashable<Value>) {
+            for (const Value& value : versions.values()) {
+
+                if (!coterie::detail::has_nan(value)) sum = detail::with_hash_of(sum, value);
+            }
+        }
+        return sum;
     }
 };
 
@@ -5018,6 +5210,14 @@ private:
 
 namespace detail {
 
+constexpr const char* find_bad_mark_ahead(std::chrono::milliseconds mark_ahead) noexcept {
+    constexpr auto endless =
+        std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::nanoseconds::max());
+    if (mark_ahead >= endless) mark_ahead = no_limit;
+    COTERIE_DETAIL_REFUSE_NO_LIMIT(mark_ahead, "a restart waits for the high-water mark");
+    return nullptr;
+}
+
 template <class M>
 concept declares_store_at_least =
     std::same_as<decltype(&M::store_at_least),
@@ -5031,6 +5231,21 @@ constexpr expected<void, mark_errc> raise_mark(Mark& mark, sys_milliseconds t) {
         return mark.store(t);
     }
 }
+
+enum class lock_outcome : std::uint8_t {
+    held,
+    in_use,
+    failed
+};
+
+template <class Mark>
+struct mark_lock {
+    static constexpr lock_outcome take(const Mark&  , std::uint64_t  ) noexcept {
+        return lock_outcome::held;
+    }
+    static constexpr bool is_held() noexcept { return true; }
+    static constexpr void release() noexcept {}
+};
 
 }
 
@@ -5067,8 +5282,8 @@ public:
 
     template <class Duration>
     [[nodiscard]] constexpr expected<std::uint64_t, clock_error> next(
-        std::uint64_t last, hybrid_timestamp remote,
-        std::chrono::sys_time<Duration> now) const noexcept {
+        std::uint64_t last, hybrid_timestamp remote, std::chrono::sys_time<Duration> now,
+        std::uint64_t latest) const noexcept {
         const auto physical = milliseconds_of(now);
         if (!physical.has_value()) return unexpected(clock_error{physical.error()});
         const std::uint64_t there = remote.word() >> 16;
@@ -5084,12 +5299,21 @@ public:
         }
         const std::uint64_t word = seen + 1;
         const bool has_carried = (word & logical_mask) == 0;
-        if (has_carried && is_too_far(word >> 16, *physical)) {
-            return refuse(is_remote_last ? clock_errc::remote_too_far_ahead
-                                         : clock_errc::clock_too_far_behind,
-                          (word >> 16) - *physical);
-        }
-        return word;
+        if (!has_carried || !is_too_far(word >> 16, *physical)) return word;
+        if (is_remote_last)
+            return refuse(clock_errc::remote_too_far_ahead, (word >> 16) - *physical);
+
+        if (latest > *physical && !is_too_far(word >> 16, latest)) return word;
+        return refuse(clock_errc::clock_too_far_behind, (word >> 16) - *physical);
+    }
+
+    template <class Duration>
+    static constexpr std::uint64_t later_of(std::uint64_t latest,
+                                            std::chrono::sys_time<Duration> now) noexcept {
+        const auto ms =
+            std::chrono::duration_cast<std::chrono::milliseconds>(now.time_since_epoch());
+        const auto reading = static_cast<std::uint64_t>(ms.count());
+        return reading > latest ? reading : latest;
     }
 
     struct beginning {
@@ -5280,6 +5504,116 @@ struct shared_by_threads {
 };
 
 }
+#ifdef _WIN32
+extern "C" __declspec(dllimport) void __stdcall Sleep(unsigned long milliseconds);
+#else
+#include <time.h>
+#endif
+
+// <coterie/core/sleeper.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI {
+
+template <class S, class TimePoint = steady_time>
+concept sleeper =
+    requires(std::remove_reference_t<S>& s, TimePoint t, std::chrono::nanoseconds while_) {
+        { s.sleep_until(t) } -> std::same_as<bool>;
+        { s.sleep_for(while_) } -> std::same_as<bool>;
+    };
+
+struct blocking_sleeper {
+
+    static constexpr bool is_blocking = true;
+
+    bool sleep_until(steady_time t) noexcept;
+
+    bool sleep_until(wall_time t) noexcept;
+
+    bool sleep_for(saturated_nanoseconds d) noexcept;
+};
+
+template <class Clock>
+class manual_sleeper {
+public:
+    explicit constexpr manual_sleeper(Clock& clock) noexcept : clock_(&clock) {}
+
+    constexpr bool sleep_until(typename Clock::time_point t) noexcept {
+        if (cancelled_) return false;
+        ++sleeps_;
+        clock_->advance_to(t);
+        return true;
+    }
+
+    constexpr bool sleep_for(std::chrono::nanoseconds d) noexcept {
+        if (cancelled_) return false;
+        ++sleeps_;
+        if (d.count() > 0) clock_->advance(std::chrono::ceil<typename Clock::duration>(d));
+        return true;
+    }
+
+    constexpr void cancel() noexcept { cancelled_ = true; }
+
+    [[nodiscard]] constexpr std::uint64_t sleeps() const noexcept { return sleeps_; }
+
+private:
+    Clock* clock_;
+    std::uint64_t sleeps_ = 0;
+    bool cancelled_ = false;
+};
+
+namespace detail {
+
+template <class Clock>
+concept manual = requires { requires std::remove_reference_t<Clock>::is_manual; };
+
+template <class Sleeper>
+concept blocking = requires { requires std::remove_reference_t<Sleeper>::is_blocking; };
+
+}
+
+template <class Sleeper, class Clock>
+inline constexpr bool sleeper_fits =
+    !detail::manual<Clock> ||
+    ((std::is_reference_v<Clock> || detail::shares_time_with_copies<Clock>) &&
+     !detail::blocking<Sleeper>);
+
+namespace detail {
+
+inline void sleep_about(std::chrono::nanoseconds d) noexcept {
+#ifdef _WIN32
+    const auto whole = std::chrono::ceil<std::chrono::milliseconds>(d).count();
+    ::Sleep(static_cast<unsigned long>(whole < 60'000 ? whole : 60'000));
+#else
+
+    constexpr std::chrono::nanoseconds longest = std::chrono::seconds(1);
+    if (d > longest) d = longest;
+    timespec t{};
+    t.tv_sec = static_cast<decltype(t.tv_sec)>(d.count() / 1'000'000'000);
+    t.tv_nsec = static_cast<decltype(t.tv_nsec)>(d.count() % 1'000'000'000);
+    ::nanosleep(&t, nullptr);
+#endif
+}
+
+template <class Clock, class TimePoint>
+bool block_until(TimePoint t) noexcept {
+    for (auto now = Clock::now(); now < t; now = Clock::now()) sleep_about(t - now);
+    return true;
+}
+
+}
+
+inline bool blocking_sleeper::sleep_until(steady_time t) noexcept {
+    return detail::block_until<steady_clock>(t);
+}
+
+inline bool blocking_sleeper::sleep_until(wall_time t) noexcept {
+    return detail::block_until<system_clock>(t);
+}
+
+inline bool blocking_sleeper::sleep_for(saturated_nanoseconds d) noexcept {
+    return sleep_until(saturating_add(steady_clock::now(), d));
+}
+
+}
 
 // <coterie/causality/hybrid_logical_clock.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::causality {
@@ -5291,11 +5625,15 @@ struct hybrid_clock_options {
     std::chrono::milliseconds mark_ahead =
         max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
 
+    std::chrono::nanoseconds max_wait = std::chrono::seconds(1);
+
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(max_offset);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_wait);
+        if (const char* const bad = coterie::detail::find_bad_mark_ahead(mark_ahead)) return bad;
         if (max_offset.count() < 0) return "max_offset: expected 0 or more";
         if (mark_ahead.count() < 0) return "mark_ahead: expected 0 or more";
+        if (max_wait.count() < 0) return "max_wait: expected 0 or more";
         return nullptr;
     }
 };
@@ -5322,6 +5660,7 @@ public:
           clock_(std::forward<Clock>(other.clock_)),
           mark_(std::forward<Mark>(other.mark_)),
           last_(std::exchange(other.last_, detail::hybrid_rules::no_word)),
+          latest_(other.latest_),
           marked_(other.marked_),
           broken_(other.broken_) {}
     hybrid_logical_clock(const hybrid_logical_clock&) = delete;
@@ -5348,7 +5687,7 @@ private:
             if (broken_.has_value()) [[unlikely]]
                 return unexpected(*broken_);
         }
-        const auto word = rules_.next(last_, remote, now);
+        const auto word = rules_.next(last_, remote, now, latest_);
         if (!word.has_value()) [[unlikely]]
             return unexpected(word.error());
         if constexpr (detail::keeps_mark<Mark>) {
@@ -5356,6 +5695,7 @@ private:
                 return unexpected(clock_error{clock_errc::mark_failed});
         }
         last_ = *word;
+        latest_ = rules_.later_of(latest_, now);
         return hybrid_timestamp::from_word(last_);
     }
 
@@ -5372,6 +5712,7 @@ private:
     [[no_unique_address]] Clock clock_;
     [[no_unique_address]] Mark mark_;
     std::uint64_t last_ = 0;
+    std::uint64_t latest_ = 0;
     std::uint64_t marked_ = 0;
     std::optional<clock_error> broken_;
 };
@@ -5385,7 +5726,8 @@ public:
                                          Clock clock = Clock(), Mark mark = Mark())
         : rules_(coterie::detail::checked(options).max_offset, options.mark_ahead),
           clock_(std::forward<Clock>(clock)),
-          mark_(std::forward<Mark>(mark)) {
+          mark_(std::forward<Mark>(mark)),
+          max_wait_(options.max_wait) {
         [[maybe_unused]] const auto begun = resume();
     }
 
@@ -5430,6 +5772,9 @@ private:
     typename Sharing::template cell<std::uint64_t> marked_{
         0};
     Sharing::lock marking_;
+    std::chrono::nanoseconds max_wait_;
+
+    std::atomic<std::uint64_t> latest_{0};
     std::optional<clock_error> broken_;
 };
 
@@ -5484,7 +5829,8 @@ expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark,
             return unexpected(*broken_);
     }
     for (bool is_fresh = false;;) {
-        const auto word = rules_.next(last, remote, now);
+        const std::uint64_t latest = latest_.load(std::memory_order_relaxed);
+        const auto word = rules_.next(last, remote, now, latest);
         if (!word.has_value()) [[unlikely]] {
 
             if (is_fresh) return unexpected(word.error());
@@ -5500,6 +5846,8 @@ expected<hybrid_timestamp, clock_error> atomic_hybrid_logical_clock<Clock, Mark,
         }
         if (last_.compare_exchange_weak(last, *word, std::memory_order_acq_rel,
                                         std::memory_order_acquire)) [[likely]] {
+            const std::uint64_t later = rules_.later_of(latest, now);
+            if (later != latest) latest_.store(later, std::memory_order_relaxed);
             return hybrid_timestamp::from_word(*word);
         }
         is_fresh = false;
@@ -5516,9 +5864,14 @@ expected<void, clock_error> atomic_hybrid_logical_clock<Clock, Mark, Sharing>::c
         return rules_.is_covered(physical, marked_.load(std::memory_order_acquire));
     };
     if (is_far()) return {};
-    if (!marking_.try_acquire()) {
+    std::optional<steady_time> deadline;
+    while (!marking_.try_acquire()) {
         if (is_covered()) return {};
-        return unexpected(clock_error{clock_errc::mark_busy});
+
+        const steady_time now = steady_clock::now();
+        if (!deadline.has_value()) deadline = saturating_add(now, max_wait_);
+        if (now >= *deadline) return unexpected(clock_error{clock_errc::mark_busy});
+        blocking_sleeper().sleep_for(std::chrono::microseconds(250));
     }
     if (!is_far()) {
         const std::uint64_t target = rules_.target_of(physical);
@@ -5873,6 +6226,16 @@ private:
 };
 
 vector_clock(std::initializer_list<detail::named_counter>) -> vector_clock<std::string>;
+
+template <class Replica>
+struct detail::clock_as_key<vector_clock<Replica>> {
+    static bool is_less(const vector_clock<Replica>& a, const vector_clock<Replica>& b) {
+        return total_less()(a.events(), b.events());
+    }
+    static std::uint64_t hash(const vector_clock<Replica>& clock) {
+        return clock_as_key<version_vector<Replica>>::hash(clock.events());
+    }
+};
 
 }
 
@@ -6440,6 +6803,14 @@ private:
 template <detail::environment Environment>
 filtered_clock(const Environment&, const filtered_clock_options& = {})
     -> filtered_clock<typename Environment::wall_clock_type, Environment>;
+
+namespace detail {
+
+template <class Clock, class SteadyClock>
+inline constexpr bool shows_machine_time<filtered_clock<Clock, SteadyClock>> =
+    shows_machine_time<std::remove_cvref_t<Clock>> && !manual<SteadyClock>;
+
+}
 
 }
 
@@ -7827,116 +8198,6 @@ struct record_log_error {
 
     friend bool operator==(const record_log_error&, const record_log_error&) = default;
 };
-
-}
-#ifdef _WIN32
-extern "C" __declspec(dllimport) void __stdcall Sleep(unsigned long milliseconds);
-#else
-#include <time.h>
-#endif
-
-// <coterie/core/sleeper.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI {
-
-template <class S, class TimePoint = steady_time>
-concept sleeper =
-    requires(std::remove_reference_t<S>& s, TimePoint t, std::chrono::nanoseconds while_) {
-        { s.sleep_until(t) } -> std::same_as<bool>;
-        { s.sleep_for(while_) } -> std::same_as<bool>;
-    };
-
-struct blocking_sleeper {
-
-    static constexpr bool is_blocking = true;
-
-    bool sleep_until(steady_time t) noexcept;
-
-    bool sleep_until(wall_time t) noexcept;
-
-    bool sleep_for(saturated_nanoseconds d) noexcept;
-};
-
-template <class Clock>
-class manual_sleeper {
-public:
-    explicit constexpr manual_sleeper(Clock& clock) noexcept : clock_(&clock) {}
-
-    constexpr bool sleep_until(typename Clock::time_point t) noexcept {
-        if (cancelled_) return false;
-        ++sleeps_;
-        clock_->advance_to(t);
-        return true;
-    }
-
-    constexpr bool sleep_for(std::chrono::nanoseconds d) noexcept {
-        if (cancelled_) return false;
-        ++sleeps_;
-        if (d.count() > 0) clock_->advance(std::chrono::ceil<typename Clock::duration>(d));
-        return true;
-    }
-
-    constexpr void cancel() noexcept { cancelled_ = true; }
-
-    [[nodiscard]] constexpr std::uint64_t sleeps() const noexcept { return sleeps_; }
-
-private:
-    Clock* clock_;
-    std::uint64_t sleeps_ = 0;
-    bool cancelled_ = false;
-};
-
-namespace detail {
-
-template <class Clock>
-concept manual = requires { requires std::remove_reference_t<Clock>::is_manual; };
-
-template <class Sleeper>
-concept blocking = requires { requires std::remove_reference_t<Sleeper>::is_blocking; };
-
-}
-
-template <class Sleeper, class Clock>
-inline constexpr bool sleeper_fits =
-    !detail::manual<Clock> ||
-    ((std::is_reference_v<Clock> || detail::shares_time_with_copies<Clock>) &&
-     !detail::blocking<Sleeper>);
-
-namespace detail {
-
-inline void sleep_about(std::chrono::nanoseconds d) noexcept {
-#ifdef _WIN32
-    const auto whole = std::chrono::ceil<std::chrono::milliseconds>(d).count();
-    ::Sleep(static_cast<unsigned long>(whole < 60'000 ? whole : 60'000));
-#else
-
-    constexpr std::chrono::nanoseconds longest = std::chrono::seconds(1);
-    if (d > longest) d = longest;
-    timespec t{};
-    t.tv_sec = static_cast<decltype(t.tv_sec)>(d.count() / 1'000'000'000);
-    t.tv_nsec = static_cast<decltype(t.tv_nsec)>(d.count() % 1'000'000'000);
-    ::nanosleep(&t, nullptr);
-#endif
-}
-
-template <class Clock, class TimePoint>
-bool block_until(TimePoint t) noexcept {
-    for (auto now = Clock::now(); now < t; now = Clock::now()) sleep_about(t - now);
-    return true;
-}
-
-}
-
-inline bool blocking_sleeper::sleep_until(steady_time t) noexcept {
-    return detail::block_until<steady_clock>(t);
-}
-
-inline bool blocking_sleeper::sleep_until(wall_time t) noexcept {
-    return detail::block_until<system_clock>(t);
-}
-
-inline bool blocking_sleeper::sleep_for(saturated_nanoseconds d) noexcept {
-    return sleep_until(saturating_add(steady_clock::now(), d));
-}
 
 }
 
@@ -10641,6 +10902,11 @@ template <sealable L>
 [[nodiscard]] std::vector<std::byte> seal(const L& value);
 
 template <sealable L>
+[[nodiscard]] std::string seal_to_string(const L& value) {
+    return coterie::detail::blob_string(crdt::seal(value));
+}
+
+template <sealable L>
 [[nodiscard]] expected<std::vector<std::byte>, decode_error> try_seal(const L& value);
 
 template <sealable L>
@@ -10656,6 +10922,27 @@ template <sealable L>
 template <sealable L>
 [[nodiscard]] expected<L, decode_error> open(std::span<const std::byte> bytes,
                                              const decode_limits& limits);
+
+template <sealable L, coterie::detail::foreign_blob Blob>
+[[nodiscard]] expected<L, decode_error> open(const Blob& bytes) {
+    return crdt::open<L>(coterie::detail::blob_bytes(bytes));
+}
+
+template <sealable L, coterie::detail::foreign_blob Blob>
+[[nodiscard]] expected<L, decode_error> open(const Blob& bytes, const decode_limits& limits) {
+    return crdt::open<L>(coterie::detail::blob_bytes(bytes), limits);
+}
+
+template <sealable L, coterie::detail::blob_element Byte, std::integral Size>
+[[nodiscard]] expected<L, decode_error> open(const Byte* data, Size size) {
+    return crdt::open<L>(coterie::detail::blob_bytes(data, size));
+}
+
+template <sealable L, coterie::detail::blob_element Byte, std::integral Size>
+[[nodiscard]] expected<L, decode_error> open(const Byte* data, Size size,
+                                             const decode_limits& limits) {
+    return crdt::open<L>(coterie::detail::blob_bytes(data, size), limits);
+}
 
 namespace detail {
 
@@ -10914,19 +11201,6 @@ concept assigns_whole = std::is_nothrow_copy_assignable_v<T> || std::same_as<T, 
 
 }
 
-// <coterie/crdt/detail/temporary.hpp>
-#define COTERIE_DETAIL_DANGLES \
-    COTERIE_DETAIL_DEPRECATED( \
-        "the result points into a temporary copy: keep the copy in a variable")
-
-#define COTERIE_DETAIL_LOST    \
-    COTERIE_DETAIL_DEPRECATED( \
-        "this changes only a temporary copy: call or_map::update, or name the copy")
-
-#define COTERIE_DETAIL_POINTS_INSIDE(name, parameters, arguments) \
-    template <class = void>                                       \
-    COTERIE_DETAIL_DANGLES auto name parameters && { return name arguments; }
-
 // <coterie/crdt/detail/total_order.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -11087,7 +11361,11 @@ public:
         return delta;
     }
 
-    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
+    [[nodiscard]] T value_or(T fallback) const {
+        if (best_.has_value()) return *best_;
+        return fallback;
+    }
+
     [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     void merge(const Derived& other) {
@@ -14002,7 +14280,11 @@ public:
             found != nullptr ? &detail::value_in(*found).timestamp : nullptr, now);
     }
 
-    COTERIE_DETAIL_POINTS_INSIDE(find, (const Key& key), (key))
+    [[nodiscard]] Value value_or(const Key& key, Value fallback) const {
+        if (const Value* const found = find(key)) return *found;
+        return fallback;
+    }
+
     [[nodiscard]] const Value* find(const Key& key) const {
         const held_row* const found = rows_.find(key);
         return found != nullptr ? value_of(*found) : nullptr;
@@ -14265,13 +14547,15 @@ public:
         return detail::next_timestamp(timestamp(), now);
     }
 
-    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
+    [[nodiscard]] T value_or(T fallback) const {
+        if (const T* const found = value()) return *found;
+        return fallback;
+    }
+
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
 
-    COTERIE_DETAIL_POINTS_INSIDE(timestamp, (), ())
     [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
 
-    COTERIE_DETAIL_POINTS_INSIDE(writer, (), ())
     [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     void merge(const lww_register& other) {
@@ -14743,6 +15027,10 @@ struct coterie::codec<coterie::crdt::detail::count_share<Counter>> {
 };
 
 // <coterie/crdt/detail/found_value.hpp>
+#define COTERIE_DETAIL_LOST    \
+    COTERIE_DETAIL_DEPRECATED( \
+        "this changes only a temporary copy: call or_map::update, or name the copy")
+
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
 template <class Value>
@@ -14792,19 +15080,11 @@ public:
         return base::forget_removes(stable);
     }
 
-    static constexpr bool is_register = requires(const base& x) { *x.value(); };
-    static constexpr bool is_lww_map = base::type_on_wire == wire_type::lww_map;
-
-    COTERIE_DETAIL_DANGLES auto begin() { return base::begin(); }
-    COTERIE_DETAIL_DANGLES auto timestamp() { return base::timestamp(); }
-    COTERIE_DETAIL_DANGLES auto writer() { return base::writer(); }
-    COTERIE_DETAIL_DANGLES auto value() requires is_register { return base::value(); }
-    COTERIE_DETAIL_DANGLES auto find(element key) requires is_lww_map { return base::find(key); }
-    [[nodiscard]] auto value() const { return base::value(); }
-    [[nodiscard]] auto find(element key) requires(!is_lww_map) { return base::find(key); }
     [[nodiscard]] decltype(auto) context() { return static_cast<base&&>(*this).context(); }
 
 };
+
+#undef COTERIE_DETAIL_LOST
 
 template <class Value>
 class found_value : public std::optional<Value> {
@@ -17919,6 +18199,8 @@ enum class id_errc : std::uint8_t {
     no_entropy,
 
     no_memory,
+
+    worker_in_use,
 };
 
 [[nodiscard]] constexpr const char* describe(id_errc code) noexcept {
@@ -17937,6 +18219,8 @@ enum class id_errc : std::uint8_t {
         case id_errc::mark_failed: return "high-water mark cannot be read or written";
         case id_errc::no_entropy: return "no secure random bytes";
         case id_errc::no_memory: return "no memory for the generator's state";
+        case id_errc::worker_in_use:
+            return "another process uses this worker id and its high-water mark";
     }
     return "unknown id error";
 }
@@ -18178,7 +18462,7 @@ constexpr bool waits_for(const clock_policy& policy, id_errc code) noexcept {
     switch (code) {
         case id_errc::clock_regressed: return policy.regression == on_regression::wait;
         case id_errc::sequence_exhausted: return policy.exhaustion != on_exhaustion::fail;
-        default: return code == id_errc::mark_busy;
+        default: return code == id_errc::mark_busy || code == id_errc::worker_in_use;
     }
 }
 
@@ -18204,11 +18488,7 @@ constexpr auto with_waiting(const clock_policy& policy, Sleeper& sleeper, Attemp
 // <coterie/id/detail/blob.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
-template <class T>
-concept blob = requires(const T& bytes) {
-    requires sizeof(*std::data(bytes)) == 1;
-    { std::size(bytes) } -> std::convertible_to<std::size_t>;
-};
+using coterie::detail::blob;
 
 template <class Id, std::size_t Size>
 expected<Id, parse_error> id_of_blob(const void* data, std::size_t size) noexcept {
@@ -20637,13 +20917,36 @@ concept lease_source = requires(std::remove_reference_t<L>& lease) {
 
 class static_lease {
 public:
+
     explicit constexpr static_lease(std::uint64_t worker) noexcept : worker_(worker) {}
+
+    template <snowflake_layout Layout, std::integral... Number>
+    [[nodiscard]] static constexpr expected<static_lease, id_errc> from_fields(
+        Number... numbers) noexcept;
 
     [[nodiscard]] constexpr worker_lease current() const noexcept { return {.worker = worker_}; }
 
 private:
     std::uint64_t worker_;
 };
+
+template <snowflake_layout Layout, std::integral... Number>
+constexpr expected<static_lease, id_errc> static_lease::from_fields(Number... numbers) noexcept {
+    static_assert(sizeof...(Number) == detail::role_count<Layout>(field_role::node),
+                  "from_fields takes one number for each node field of the layout");
+
+    const std::array<std::uint64_t, sizeof...(Number)> values{
+        static_cast<std::uint64_t>(numbers)...};
+    auto value = values.begin();
+    std::uint64_t worker = 0;
+    for (const layout_field& each : Layout::fields) {
+        if (each.role != field_role::node) continue;
+        if (*value > detail::ones(each.bits)) return unexpected(id_errc::node_too_large);
+        worker = worker << each.bits | *value;
+        ++value;
+    }
+    return static_lease(worker);
+}
 
 namespace detail {
 
@@ -20713,6 +21016,57 @@ struct coterie::detail::printer<coterie::id::worker_lease> {
     }
 };
 
+// <coterie/core/detail/type_name.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+template <class T>
+consteval const char* text_with_name_of() {
+#ifdef __GNUC__
+    return __PRETTY_FUNCTION__;
+#else
+    return __FUNCSIG__;
+#endif
+}
+
+}
+
+// <coterie/id/detail/lock_number.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
+
+template <class Layout>
+consteval std::uint64_t portable_layout_number() {
+    const auto with = [](std::uint64_t number, char c) {
+        return coterie::detail::mix64(number + static_cast<unsigned char>(c));
+    };
+    std::uint64_t number = 0;
+    for (const char c : std::string_view(Layout::name)) number = with(number, c);
+
+    const std::string_view text = coterie::detail::text_with_name_of<Layout>();
+    std::uint64_t word = 0;
+    for (const char c : text.substr(text.find('=') + 1)) {
+        if (c == ':') {
+            word = 0;
+        } else if (c == '<' || c == ',' || c == '>' || c == ']') {
+            number = with(number + word, c);
+            word = 0;
+        } else if (c != ' ') {
+            word = with(word, c);
+        }
+    }
+    return number;
+}
+
+template <class Layout>
+constexpr std::uint64_t lock_number(const worker_lease& lease) noexcept {
+
+    const std::uint64_t token = lease.expires == no_limit ? 0 : lease.fencing_token;
+    const std::uint64_t worker =
+        coterie::detail::mix64(portable_layout_number<Layout>() + lease.worker);
+    return coterie::detail::mix64(worker + token);
+}
+
+}
+
 // <coterie/id/detail/offered_leases.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
@@ -20763,20 +21117,6 @@ private:
 
 }
 
-// <coterie/core/detail/type_name.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::detail {
-
-template <class T>
-consteval const char* text_with_name_of() {
-#ifdef __GNUC__
-    return __PRETTY_FUNCTION__;
-#else
-    return __FUNCSIG__;
-#endif
-}
-
-}
-
 // <coterie/id/detail/process_words.hpp>
 namespace coterie::COTERIE_DETAIL_SHARED_ABI::id::detail {
 
@@ -20787,9 +21127,8 @@ COTERIE_DETAIL_PROCESS_WIDE inline constinit std::atomic<std::uint64_t> process_
 
 namespace coterie::inline COTERIE_DETAIL_ABI::id::detail {
 
-template <class Clock, class C = std::remove_cvref_t<Clock>>
-concept machine_clock = std::is_same_v<C, system_clock> || std::is_same_v<C, coarse_clock> ||
-                        std::is_same_v<C, std::chrono::system_clock>;
+template <class Clock>
+concept machine_clock = coterie::detail::shows_machine_time<std::remove_cvref_t<Clock>>;
 
 template <class Layout>
 inline constinit std::atomic<long> process_that_waited{-1};
@@ -20851,7 +21190,7 @@ struct snowflake_options {
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(lease_margin);
-        COTERIE_DETAIL_REFUSE_OVERFLOW(mark_ahead);
+        if (const char* const bad = coterie::detail::find_bad_mark_ahead(mark_ahead)) return bad;
         if (start > sequence_start::random) return "start: expected zero, carry_over or random";
         return clock.find_bad();
     }
@@ -21115,6 +21454,12 @@ private:
     expected<void, id_error> open(std::uint64_t unit);
     expected<void, id_error> cover(std::uint64_t unit);
 
+    expected<void, id_error> move_mark(std::uint64_t unit);
+
+    expected<void, id_error> take_over_mark();
+
+    expected<void, id_errc> start_at_mark();
+
     std::conditional_t<detail::machine_clock<Clock>, std::atomic<std::uint64_t>*, cell> next_{};
 
     cell opened_{no_unit};
@@ -21131,10 +21476,12 @@ private:
     std::optional<worker_lease> adopted_;
     detail::offered_leases offered_;
     long process_ = coterie::detail::process_id();
-    std::uint64_t floor_ = 0;
-    std::uint64_t resumed_ = 0;
+
+    std::atomic<std::uint64_t> floor_{0};
+    std::atomic<std::uint64_t> resumed_{0};
     cell marked_{0};
     Sharing::lock marking_;
+    [[no_unique_address]] coterie::detail::mark_lock<std::remove_cvref_t<Mark>> mark_lock_;
 };
 
 namespace detail {
@@ -21181,6 +21528,7 @@ template <snowflake_layout Layout, class Clock, class Lease, class Mark, class S
 expected<void, id_error>
 snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     const auto refuse = [this](id_errc code) {
+        mark_lock_.release();
         unusable_ = code;
         return unexpected(id_error{code});
     };
@@ -21198,26 +21546,16 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::adopt() {
     if (!offered_.offer(lease)) return refuse(id_errc::forked);
     if (home == nullptr) return refuse(id_errc::no_memory);
 
-    const auto mark = mark_.load();
-    if (!mark.has_value()) return refuse(id_errc::mark_failed);
-    const std::int64_t mark_ms = mark->time_since_epoch().count();
-    std::uint64_t unit = 0;
-    if (mark_ms > epoch_ms()) {
-        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
-    }
-    if (unit > max_unit) return refuse(id_errc::time_exhausted);
+    if (adopted_.has_value())
+        floor_ = std::max(floor_.load(), word().load(std::memory_order_relaxed));
 
-    if (adopted_.has_value()) floor_ = std::max(floor_, word().load(std::memory_order_relaxed));
-    if (unit << sequence_bits > floor_) {
-        floor_ = unit << sequence_bits;
-        resumed_ = unit;
-    }
+    static_cast<void>(mark_lock_.take(mark_, detail::lock_number<Layout>(lease)));
+    if (const auto started = start_at_mark(); !started.has_value()) return refuse(started.error());
     if constexpr (detail::machine_clock<Clock>) next_ = &detail::process_word<Layout>(lease.worker);
     if constexpr (detail::machine_clock<Clock> &&
                   std::is_same_v<std::remove_cvref_t<Mark>, no_mark>)
         outwait_earlier_process();
     opened_.store(no_unit, std::memory_order_relaxed);
-    marked_.store(unit, std::memory_order_relaxed);
     marking_.release();
     node_ = detail::place_role<Layout>(field_role::node, lease.worker);
     adopted_ = lease;
@@ -21247,7 +21585,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         const std::uint64_t unit_now =
             is_before_epoch ? 0 : static_cast<std::uint64_t>(ms - epoch_ms()) / unit_ms;
 
-        const std::uint64_t from = next < floor_ ? floor_ : next;
+        const std::uint64_t from = std::max(next, floor_.load());
         const std::uint64_t next_unit = from >> sequence_bits;
         const std::uint64_t unit = unit_now > next_unit ? unit_now : next_unit;
         const bool is_begun = unit == next_unit && (from & sequence_mask) != 0;
@@ -21257,7 +21595,7 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
         const bool is_ahead = unit > unit_now || is_before_epoch;
         if (is_ahead) [[unlikely]] {
 
-            const std::uint64_t last = is_begun || unit == resumed_ ? unit : unit - 1;
+            const std::uint64_t last = is_begun || unit == resumed_.load() ? unit : unit - 1;
             const auto behind = unit_now < last || is_before_epoch
                                     ? detail::time_until(begin_of(last), {}, now)
                                     : std::chrono::nanoseconds(0);
@@ -21283,6 +21621,9 @@ snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::claim(std::si
             const auto opened = open(unit);
             if (!opened.has_value()) [[unlikely]]
                 return unexpected(opened.error());
+
+            if (first < floor_.load()) [[unlikely]]
+                continue;
         }
 
         const std::uint64_t rest_of_unit = sequence_mask - (first & sequence_mask) + 1;
@@ -21331,16 +21672,71 @@ expected<void, id_error> snowflake_generator<Layout, Clock, Lease, Mark, Sleeper
         if (unit < marked_.load(std::memory_order_acquire)) return {};
         return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
     }
-    bool is_covered = lasts();
-    if (!is_covered) {
-        const std::uint64_t target = unit + 1 + ahead;
-        const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
-        const bool is_stored = coterie::detail::raise_mark(mark_, mark).has_value();
-        if (is_stored) marked_.store(target, std::memory_order_release);
-        is_covered = unit < marked_.load(std::memory_order_relaxed);
-    }
+    const auto moved = lasts() ? expected<void, id_error>() : move_mark(unit);
+    const bool is_covered = unit < marked_.load(std::memory_order_relaxed);
     marking_.release();
-    if (!is_covered) return unexpected(id_error{id_errc::mark_failed});
+    if (is_covered) return {};
+    return moved;
+}
+
+template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
+          class Sharing>
+    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+expected<void, id_error>
+snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::move_mark(std::uint64_t unit) {
+    if (!mark_lock_.is_held()) {
+        if (const auto taken = take_over_mark(); !taken.has_value()) return taken;
+
+        if (unit < marked_.load(std::memory_order_relaxed)) return {};
+    }
+    const std::uint64_t target = unit + 1 + mark_ahead_units();
+    const sys_milliseconds mark(std::chrono::milliseconds(begin_of(target)));
+    if (!coterie::detail::raise_mark(mark_, mark).has_value())
+        return unexpected(id_error{id_errc::mark_failed});
+
+    if (!mark_lock_.is_held())
+        return unexpected(id_error{id_errc::mark_busy, std::chrono::milliseconds(1)});
+    marked_.store(target, std::memory_order_release);
+    return {};
+}
+
+template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
+          class Sharing>
+    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+expected<void, id_error>
+snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::take_over_mark() {
+    using coterie::detail::lock_outcome;
+    const lock_outcome outcome = mark_lock_.take(mark_, detail::lock_number<Layout>(*adopted_));
+    if (outcome == lock_outcome::in_use)
+        return unexpected(id_error{id_errc::worker_in_use, std::chrono::milliseconds(10)});
+    if (outcome == lock_outcome::failed) return unexpected(id_error{id_errc::mark_failed});
+    if (const auto started = start_at_mark(); !started.has_value()) {
+        mark_lock_.release();
+        return unexpected(id_error{started.error()});
+    }
+    return {};
+}
+
+template <snowflake_layout Layout, class Clock, class Lease, class Mark, class Sleeper,
+          class Sharing>
+    requires wall_clock<Clock> && lease_source<Lease> && high_water_mark<Mark>
+expected<void, id_errc>
+snowflake_generator<Layout, Clock, Lease, Mark, Sleeper, Sharing>::start_at_mark() {
+    const auto mark = mark_.load();
+    if (!mark.has_value()) return unexpected(id_errc::mark_failed);
+    const std::int64_t mark_ms = mark->time_since_epoch().count();
+    std::uint64_t unit = 0;
+    if (mark_ms > epoch_ms()) {
+        unit = (static_cast<std::uint64_t>(mark_ms - epoch_ms()) + unit_ms - 1) / unit_ms;
+    }
+    if (unit > max_unit) return unexpected(id_errc::time_exhausted);
+
+    if (unit << sequence_bits > floor_.load()) {
+        resumed_ = unit;
+        floor_ = unit << sequence_bits;
+    }
+
+    marked_.store(unit, std::memory_order_release);
     return {};
 }
 
@@ -21685,6 +22081,12 @@ public:
     [[nodiscard]] static constexpr node_set all(unsigned n) {
         COTERIE_ASSERT(n <= max_nodes);
         return n == 0 ? node_set() : node_set(~std::uint64_t{0} >> (max_nodes - n));
+    }
+
+    [[nodiscard]] static constexpr node_set of(std::initializer_list<unsigned> nodes) {
+        node_set set;
+        for (const unsigned node : nodes) set.insert(node);
+        return set;
     }
 
     [[nodiscard]] constexpr std::uint64_t word() const noexcept { return word_; }
@@ -26917,8 +27319,10 @@ struct throttle_options {
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         if (!(k >= 1)) return "k: expected at least 1";
-        if (window.find_bad() != nullptr)
+        if (const char* const bad = window.find_bad()) {
+            COTERIE_DETAIL_REFUSE_OVERFLOW_IN(window, bad);
             return "window: expected a length from 1 s to coterie::no_limit";
+        }
         return nullptr;
     }
 };
@@ -27498,11 +27902,12 @@ constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
 constexpr const char* find_bad_range(std::chrono::nanoseconds base,
                                      std::chrono::nanoseconds cap) noexcept {
     if (base.count() > 0 && base <= cap) return nullptr;
-    if (base_of(base, cap).count() <= 0)
-        return "base: expected a backoff above 0, up to coterie::no_limit";
-    if (cap_of(base, cap) < base_of(base, cap))
-        return "cap: expected a backoff from base to coterie::no_limit";
-    return nullptr;
+    const bool has_valid_base = base_of(base, cap).count() > 0;
+    if (has_valid_base && base_of(base, cap) <= cap_of(base, cap)) return nullptr;
+    COTERIE_DETAIL_REFUSE_OVERFLOW(base);
+    COTERIE_DETAIL_REFUSE_OVERFLOW(cap);
+    if (!has_valid_base) return "base: expected a backoff above 0, up to coterie::no_limit";
+    return "cap: expected a backoff from base to coterie::no_limit";
 }
 
 constexpr std::chrono::nanoseconds at_most(std::chrono::nanoseconds cap, double units) noexcept {
@@ -27539,12 +27944,16 @@ constexpr std::chrono::nanoseconds proportional_jitter::lowest(
 
 template <jitter Jitter>
 constexpr const char* constant_backoff<Jitter>::find_bad() const noexcept {
+    COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
     if (delay.count() < 0) return "delay: expected a backoff from 0 to coterie::no_limit";
     return detail::find_bad_in(jitter);
 }
 
 template <jitter Jitter>
 constexpr const char* linear_backoff<Jitter>::find_bad() const noexcept {
+    COTERIE_DETAIL_REFUSE_OVERFLOW(base);
+    COTERIE_DETAIL_REFUSE_OVERFLOW(step);
+    if (cap != automatic) COTERIE_DETAIL_REFUSE_OVERFLOW(cap);
     if (base.count() < 0) return "base: expected a backoff from 0 to coterie::no_limit";
     if (step.count() < 0) return "step: expected a backoff step from 0 to coterie::no_limit";
     if (cap < base && cap != automatic)
@@ -27722,10 +28131,17 @@ struct retry_policy {
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
         COTERIE_DETAIL_REFUSE_OVERFLOW(min_attempt_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_retry_after_excess);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(total_time);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(attempt_timeout);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_retry_after);
+        if (healthy_after != automatic) COTERIE_DETAIL_REFUSE_OVERFLOW(healthy_after);
 
         if (max_attempts > 1) {
             if (const char* const bad = detail::find_bad_in(backoff)) return bad;
-            if (detail::find_bad_in(throttled) != nullptr && !detail::follows_backoff(*this)) {
+            const char* const bad_throttled = detail::find_bad_in(throttled);
+            if (bad_throttled != nullptr && !detail::follows_backoff(*this)) {
+                COTERIE_DETAIL_REFUSE_OVERFLOW_IN(throttled, bad_throttled);
                 return "throttled: expected a valid backoff, with times up to coterie::no_limit; "
                        "its find_bad() names the field";
             }
@@ -28666,7 +29082,8 @@ struct breaker_options {
         COTERIE_DETAIL_REFUSE_OVERFLOW(slow_after);
         COTERIE_DETAIL_REFUSE_OVERFLOW(open_for);
         COTERIE_DETAIL_REFUSE_OVERFLOW(probe_lease);
-        if (window.find_bad() != nullptr) {
+        if (const char* const bad = window.find_bad()) {
+            COTERIE_DETAIL_REFUSE_OVERFLOW_IN(window, bad);
             return "window: expected 1 to 1000000 calls, or a length from 1 s to coterie::no_limit";
         }
         if (!(0 < failure_rate && failure_rate <= 1)) {
@@ -29789,6 +30206,8 @@ struct hedging_policy {
     std::chrono::nanoseconds max_retry_after = std::chrono::hours(1);
 
     [[nodiscard]] constexpr const char* find_bad() const noexcept {
+        COTERIE_DETAIL_REFUSE_OVERFLOW(delay);
+        COTERIE_DETAIL_REFUSE_OVERFLOW(max_retry_after);
         if (delay.count() < 0) return "delay: expected 0 to coterie::no_limit";
         if (max_attempts == 0) return "max_attempts: expected at least 1";
         if (!(retry_after_spread >= 0)) return "retry_after_spread: expected at least 0";
@@ -83946,6 +84365,11 @@ class last_writer_wins {
 public:
     using update = std::optional<T>;
     static constexpr bool needs_state = false;
+
+    [[nodiscard]] T value_or(T fallback) const {
+        if (const T* const found = value()) return *found;
+        return fallback;
+    }
 
     [[nodiscard]] const T* value() const noexcept {
         const std::optional<T>* const last = last_.value();

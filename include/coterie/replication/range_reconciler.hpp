@@ -9,6 +9,9 @@
 //   items.reconcile(peer, first_token, last_token, now, out);
 //   ...                                     // events: missing_here, missing_there, and at the end: finished
 //
+// A driver must also call `tick` at `next_deadline`, even over a reliable transport. One call names about `max_items`
+// items, so a run pauses without a message where the peer lacks a long stretch.
+//
 // The node that asks hears of both sides. It fetches the items that are missing here, and sends those that are missing
 // there. The peer answers from its present set and remembers nothing. Both sets may change meanwhile. Then an item that
 // came or went may be left out, or named although it is not missing any more. The next reconciliation finds it.
