@@ -3,6 +3,7 @@
 // Several processes with Snowflake generators on one file_mark. Each has a manual clock, so that all of them run
 // through the same milliseconds.
 
+#include <pthread.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/types.h>
@@ -162,6 +163,21 @@ struct eventful_file_mark : file_mark {
 };
 
 }  // namespace
+
+TEST_CASE("a program's own fork handler can adopt a lease under a file mark") {
+    const mark_in_folder shared;
+    const auto family = test::in_child([&](int descriptor) {
+        static std::optional<instance<>> service;
+        ::pthread_atfork(nullptr, nullptr, [] {
+            ::alarm(60);  // A deadlock then fails the test.
+            service->lease().replace({.worker = 4});
+            static_cast<void>(service->ids().adopt());
+        });
+        service.emplace(shared.mark);
+        if (::fork() == 0) test::write_all(descriptor, service->at({}).id != 0 ? "y" : "n", 1);
+    });
+    CHECK(family.output == "y");
+}
 
 TEST_CASE("a second process on one mark makes no ids until the first is killed") {
     const mark_in_folder shared;

@@ -84,7 +84,13 @@ private:
         unlock_list();
     }
 
-    static void watch_forks() noexcept { ::pthread_atfork(lock_list, unlock_list, close_in_child); }
+    static int watch_forks() noexcept {
+        return ::pthread_once(&holders().watches_forks,
+                              [] { ::pthread_atfork(lock_list, unlock_list, close_in_child); });
+    }
+
+    // A program's own fork handlers may use a lock. If they are registered later, they run while the list is free.
+    static inline const int watching_from_start = watch_forks();
 
     static bool is_at(const std::string& path, int file) noexcept {
         struct stat opened = {};
@@ -123,7 +129,7 @@ private:
 inline process_lock::outcome process_lock::take(std::string path) noexcept {
     release();
     path_ = std::move(path);
-    ::pthread_once(&holders().watches_forks, watch_forks);
+    watch_forks();  // A static object may come here before `watching_from_start` is initialized.
     // A fork waits for the list, so no child gets a descriptor that is not in it.
     lock_list();
     const coterie::detail::scope_exit unlock(unlock_list);
