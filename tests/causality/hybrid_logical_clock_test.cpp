@@ -668,6 +668,19 @@ TEMPLATE_TEST_CASE("with the default mark_ahead, a peer accepts every timestamp 
     }
 }
 
+TEMPLATE_TEST_CASE("quick restarts do not add up, even if each life uses up a millisecond", "",
+                   owned, shared) {
+    memory_mark mark;
+    manual_clock physical{wall_time(some_day)};
+    for (int life = 0; life < 5; ++life) {
+        typename TestType::template type<manual_clock&, memory_mark&> clock({}, physical, mark);
+        int made = 0;
+        while (made < 70'000 && clock.now().has_value()) ++made;
+        CHECK(made == 70'000);
+        physical.advance(10ms);
+    }
+}
+
 TEMPLATE_TEST_CASE("what is wrong with the mark is the error of every call", "", owned, shared) {
     eventful_mark mark;
     manual_clock physical{wall_time(some_day)};

@@ -127,10 +127,12 @@ public:
     }
 
 private:
-    // A restarted clock stays at the old mark until the physical clock gets there. If it wrote the new mark ahead of
-    // that time, each quick restart would move it further ahead, until other nodes refuse its timestamps.
+    // A restarted clock stays near the old mark until the physical clock gets there. If it wrote the new mark a whole
+    // mark_ahead beyond that time, each quick restart would move it further ahead, until other nodes refuse its
+    // timestamps. So the lead begins at zero, and grows as the timestamps leave the old mark behind.
     [[nodiscard]] constexpr std::uint64_t ahead_of(std::uint64_t physical) const noexcept {
-        return physical == restart_ ? 0 : mark_ahead_;
+        if (physical < restart_ || physical - restart_ > mark_ahead_) return mark_ahead_;
+        return physical - restart_;
     }
 
     [[nodiscard]] constexpr bool is_too_far(std::uint64_t ms, std::uint64_t clock) const noexcept {
