@@ -2915,7 +2915,7 @@ std::span<const std::byte> blob_bytes(const blob auto& bytes) noexcept {
 }
 
 inline std::string blob_string(std::span<const std::byte> bytes) {
-    return {static_cast<const char*>(static_cast<const void*>(bytes.data())), bytes.size()};
+    return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
 }
@@ -5355,7 +5355,8 @@ public:
 private:
 
     [[nodiscard]] constexpr std::uint64_t ahead_of(std::uint64_t physical) const noexcept {
-        return physical == restart_ ? 0 : mark_ahead_;
+        if (physical < restart_ || physical - restart_ > mark_ahead_) return mark_ahead_;
+        return physical - restart_;
     }
 
     [[nodiscard]] constexpr bool is_too_far(std::uint64_t ms, std::uint64_t clock) const noexcept {

@@ -40,7 +40,7 @@ std::span<const std::byte> blob_bytes(const blob auto& bytes) noexcept {
 }
 
 inline std::string blob_string(std::span<const std::byte> bytes) {
-    return {static_cast<const char*>(static_cast<const void*>(bytes.data())), bytes.size()};
+    return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::detail
