@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -337,6 +338,32 @@ TEST_CASE(
         for (auto& process : processes) working += makes_id(process) ? 1 : 0;
         CHECK(working >= 1);
     }
+}
+
+// This pins a documented limit: nothing but the mark is left of the earlier process.
+TEST_CASE("a restored mark repeats ids until the clock has passed them") {
+    const mark_in_folder shared;
+    const auto first_id_on_backup = [&](milliseconds time) {
+        REQUIRE(shared.mark.store(first_instant + milliseconds(20)).has_value());
+        return instance(shared.mark).at(time).id;
+    };
+    const std::uint64_t ahead_of_clock = first_id_on_backup({});
+    CHECK(first_id_on_backup(milliseconds(1)) == ahead_of_clock);
+    CHECK(first_id_on_backup(std::chrono::seconds(10)) > ahead_of_clock);
+}
+
+TEST_CASE("another user can open the lock file that a killed process has left") {
+    const mark_in_folder shared;
+    const mode_t usual = ::umask(077);
+    CHECK(other_process(shared.mark).at({}).id != 0);
+    ::umask(usual);
+    int readable = 0;
+    for (const auto& file : fs::directory_iterator(shared.folder.path())) {
+        const bool is_readable =
+            (file.status().permissions() & fs::perms::others_read) != fs::perms::none;
+        if (file.path().extension() == ".lock" && is_readable) ++readable;
+    }
+    CHECK(readable == 1);
 }
 
 TEST_CASE("threads repeat no id while their process takes over a mark", "[concurrent]") {

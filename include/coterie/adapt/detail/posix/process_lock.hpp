@@ -140,6 +140,8 @@ inline process_lock::outcome process_lock::take(std::string path) noexcept {
     if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return outcome::in_use;
     // The previous holder may have removed the file since it was opened here.
     if (!is_at(path_, file.get())) return outcome::in_use;
+    // Whatever the umask, the next holder must be able to open a file that this process leaves behind.
+    ::fchmod(file.get(), 0644);
     return share(file.get());
 }
 
