@@ -159,7 +159,8 @@ TEST_CASE("JSON compares with the value of a CRDT") {
     const auto set = crdt::g_set<int>().add(5);
     CHECK(json::parse("[5]") == set);
     CHECK(set != json::parse("[6]"));
-    CHECK(nlohmann::ordered_json::parse(R"({"calls":0,"is_open":true})") == switchboard());
+    const switchboard board;
+    CHECK(nlohmann::ordered_json::parse(R"({"calls":0,"is_open":true})") == board);
 }
 
 TEST_CASE("a retry policy is read from JSON") {

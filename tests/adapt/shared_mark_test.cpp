@@ -13,7 +13,6 @@
 
 #include <array>
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -21,7 +20,6 @@
 #include <iterator>
 #include <optional>
 #include <set>
-#include <string>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -131,7 +129,7 @@ private:
         ::_exit(0);
     }
 
-    pid_t id_ = 0;
+    pid_t id_ = 0;  // NOLINT(misc-include-cleaner): <sys/types.h> has it
     int socket_ = -1;
 };
 
@@ -172,7 +170,7 @@ TEST_CASE("a program's own fork handler can adopt a lease under a file mark") {
         ::pthread_atfork(nullptr, nullptr, [] {
             ::alarm(60);  // A deadlock then fails the test.
             service->lease().replace({.worker = 4});
-            static_cast<void>(service->ids().adopt());
+            if (!service->ids().adopt().has_value()) ::_exit(1);
         });
         service.emplace(shared.mark);
         if (::fork() == 0) test::write_all(descriptor, service->at({}).id != 0 ? "y" : "n", 1);

@@ -3,7 +3,6 @@
 // `decode` and `crdt::open` take bytes in the types that transports and files hand over.
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string>

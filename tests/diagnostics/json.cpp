@@ -2,7 +2,9 @@
 
 // JSON has a CRDT's value without its metadata, so it cannot be read back. The error names the calls to use.
 
-#include <coterie/adapt/json.hpp>
+#include <nlohmann/json_fwd.hpp>
+
+#include <coterie/adapt/json.hpp>  // IWYU pragma: keep
 #include <coterie/crdt/g_counter.hpp>
 
 using visits = coterie::crdt::g_counter<>;

@@ -8,7 +8,6 @@
 // needs no lock, allocation or destructor, so it works after fork() and while the program ends.
 
 #include <atomic>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
