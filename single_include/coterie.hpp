@@ -27900,15 +27900,20 @@ constexpr std::chrono::nanoseconds cap_of(std::chrono::nanoseconds base,
                                                        : base * 10;
 }
 
+[[gnu::cold, gnu::noinline, gnu::returns_nonnull]] constexpr const char* name_bad_range(
+    std::chrono::nanoseconds base, std::chrono::nanoseconds cap) noexcept {
+    COTERIE_DETAIL_REFUSE_OVERFLOW(base);
+    COTERIE_DETAIL_REFUSE_OVERFLOW(cap);
+    if (base_of(base, cap).count() <= 0)
+        return "base: expected a backoff above 0, up to coterie::no_limit";
+    return "cap: expected a backoff from base to coterie::no_limit";
+}
+
 constexpr const char* find_bad_range(std::chrono::nanoseconds base,
                                      std::chrono::nanoseconds cap) noexcept {
     if (base.count() > 0 && base <= cap) return nullptr;
-    const bool has_valid_base = base_of(base, cap).count() > 0;
-    if (has_valid_base && base_of(base, cap) <= cap_of(base, cap)) return nullptr;
-    COTERIE_DETAIL_REFUSE_OVERFLOW(base);
-    COTERIE_DETAIL_REFUSE_OVERFLOW(cap);
-    if (!has_valid_base) return "base: expected a backoff above 0, up to coterie::no_limit";
-    return "cap: expected a backoff from base to coterie::no_limit";
+    if (base_of(base, cap).count() > 0 && base_of(base, cap) <= cap_of(base, cap)) return nullptr;
+    return name_bad_range(base, cap);
 }
 
 constexpr std::chrono::nanoseconds at_most(std::chrono::nanoseconds cap, double units) noexcept {
