@@ -43,10 +43,10 @@ struct hybrid_clock_options {
     /// The longest time that a timestamp may be ahead of the physical clock. Make it larger than the difference
     /// between any two physical clocks, and the same on all nodes. Not negative.
     std::chrono::milliseconds max_offset = std::chrono::milliseconds(500);
-    /// The time by which the mark is written ahead. Finite, and not negative. A shorter one needs more writes. If it is longer
-    /// than max_offset, a restart may wait for the difference. After a restart the clock may be ahead by this time and
-    /// the error of its machine. Keep that sum below max_offset: then other nodes accept its timestamps. The default
-    /// is half of max_offset, and at most 500 ms.
+    /// The time by which the mark is written ahead. Finite, and not negative. A shorter one needs more writes. If it
+    /// is longer than max_offset, a restart may wait for the difference. After a restart the clock may be ahead by this
+    /// time and the error of its machine. Keep that sum below max_offset: then other nodes accept its timestamps. The
+    /// default is half of max_offset, and at most 500 ms.
     std::chrono::milliseconds mark_ahead =
         max_offset < std::chrono::seconds(1) ? max_offset / 2 : std::chrono::milliseconds(500);
     /// The longest real time that a call of an atomic clock waits while another thread writes the mark. Not negative.
@@ -71,7 +71,8 @@ struct hybrid_clock_options {
 /// than all received. Its physical part is never before the physical clock. It is ahead by at most max_offset and the
 /// time that the clock was stepped back since.
 /// Errors: before_epoch, time_exhausted; remote_too_far_ahead, of receive; clock_too_far_behind, if the timestamps
-/// up to that bound are used up, or if the mark is further ahead than max_offset; mark_failed. After an error the clock is as it was.
+/// up to that bound are used up, or if the mark is further ahead than max_offset; mark_failed.
+/// After an error the clock is as it was.
 /// Complexity: one read of the clock; with a mark, one write of it in each half of mark_ahead. Thread safety: none.
 template <wall_clock Clock = system_clock, high_water_mark Mark = no_mark>
 class hybrid_logical_clock {
