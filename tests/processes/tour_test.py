@@ -13,7 +13,7 @@ import unittest
 from saved_text import PROGRAMS, ToolTest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-CHAPTERS = range(1, 11)
+CHAPTERS = range(1, 12)
 SCREEN_LINES = 24
 SCREEN_COLUMNS = 80
 
