@@ -11202,6 +11202,11 @@ concept assigns_whole = std::is_nothrow_copy_assignable_v<T> || std::same_as<T, 
 
 }
 
+// <coterie/crdt/detail/temporary.hpp>
+#define COTERIE_DETAIL_POINTS_INSIDE(name, parameters, arguments) \
+    template <class = void>                                       \
+    auto name parameters && { return name arguments; }
+
 // <coterie/crdt/detail/total_order.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt::detail {
 
@@ -11367,6 +11372,7 @@ public:
         return fallback;
     }
 
+    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return best_.has_value() ? &*best_ : nullptr; }
 
     void merge(const Derived& other) {
@@ -14286,6 +14292,7 @@ public:
         return fallback;
     }
 
+    COTERIE_DETAIL_POINTS_INSIDE(find, (const Key& key), (key))
     [[nodiscard]] const Value* find(const Key& key) const {
         const held_row* const found = rows_.find(key);
         return found != nullptr ? value_of(*found) : nullptr;
@@ -14553,10 +14560,13 @@ public:
         return fallback;
     }
 
+    COTERIE_DETAIL_POINTS_INSIDE(value, (), ())
     [[nodiscard]] const T* value() const noexcept { return part<2>(); }
 
+    COTERIE_DETAIL_POINTS_INSIDE(timestamp, (), ())
     [[nodiscard]] const Timestamp* timestamp() const noexcept { return part<0>(); }
 
+    COTERIE_DETAIL_POINTS_INSIDE(writer, (), ())
     [[nodiscard]] const Replica* writer() const noexcept { return part<1>(); }
 
     void merge(const lww_register& other) {
