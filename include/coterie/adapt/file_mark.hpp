@@ -139,7 +139,7 @@ public:
             const bool is_locked = ::flock(file.get(), LOCK_EX | LOCK_NB) == 0;
             if (!is_locked && errno != EWOULDBLOCK) return file;
             // The previous holder may have renamed the file since it was opened here.
-            if (is_locked && has_name(file, name)) return file;
+            if (is_locked && has_name(file.get(), directory_.get(), name)) return file;
             blocking_sleeper().sleep_for(std::chrono::milliseconds(1));
         }
         return descriptor(-1);
@@ -167,14 +167,6 @@ public:
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
 
 private:
-    [[nodiscard]] bool has_name(const descriptor& file, const std::string& name) const noexcept {
-        struct stat opened = {};
-        struct stat named = {};
-        return ::fstat(file.get(), &opened) == 0 &&
-               ::fstatat(directory_.get(), name.c_str(), &named, AT_SYMLINK_NOFOLLOW) == 0 &&
-               opened.st_ino == named.st_ino;
-    }
-
     /// What has the name, as stat() says; a link is not followed.
     [[nodiscard]] std::optional<mode_t> mode_of(const std::string& name) const noexcept {
         struct stat found = {};

@@ -32,6 +32,7 @@
 #include <coterie/adapt/sqlite_rows.hpp>         // IWYU pragma: export
 #include <coterie/consensus/state_store.hpp>     // IWYU pragma: export
 #include <coterie/consensus/stored_machine.hpp>  // IWYU pragma: export
+#include <coterie/core/detail/blob.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/text.hpp>
 
@@ -93,9 +94,6 @@ private:
 
     explicit sqlite_state(std::unique_ptr<parts> opened) : parts_(std::move(opened)) {}
 
-    static std::string text_of(std::span<const std::byte> bytes) {
-        return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
-    }
     bool is_reader_ok() const {
         if (!failure().empty()) fail(failure());  // Each refused read counts.
         if (const auto& error = parts_->reader->error()) fail(to_string(*error));
@@ -125,7 +123,7 @@ private:
     }
     void finish_copy(std::uint64_t index, std::vector<std::byte> header) override {
         parts_->is_replacing = true;
-        parts_->worker.finish_copy(index, text_of(header));
+        parts_->worker.finish_copy(index, coterie::detail::blob_string(header));
     }
     void drop_copy() override { parts_->worker.drop_copy(); }
     consensus::store_progress poll() override;
@@ -183,7 +181,7 @@ inline std::vector<std::byte> sqlite_state::header() const {
 }
 
 inline void sqlite_state::commit(std::uint64_t index, std::span<const std::byte> header) {
-    parts_->recent.header = text_of(header);
+    parts_->recent.header = coterie::detail::blob_string(header);
     parts_->recent.index = index;
     parts_->has_uncommitted = false;
     write_batch_if_due();

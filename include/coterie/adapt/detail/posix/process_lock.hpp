@@ -93,10 +93,7 @@ private:
     static inline const int watching_from_start = watch_forks();
 
     static bool is_at(const std::string& path, int file) noexcept {
-        struct stat opened = {};
-        struct stat named = {};
-        return file >= 0 && ::fstat(file, &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
-               opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
+        return file >= 0 && has_name(file, AT_FDCWD, path);
     }
 
     /// Returns a holder of the file at `path` in this process, or null. Requires: the list is locked.
