@@ -14,6 +14,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -152,13 +153,16 @@ bool is_locked_out(const attempt& made) {
 
 struct invoices : twitter {};
 
-/// Calls a function before each write.
+/// Calls a function before each write, and another one after it.
 struct eventful_file_mark : file_mark {
     expected<void, mark_errc> store(sys_milliseconds t) {
         before_store();
-        return file_mark::store_at_least(t);
+        const auto stored = file_mark::store_at_least(t);
+        after_store();
+        return stored;
     }
     std::function<void()> before_store;
+    std::function<void()> after_store = [] {};
 };
 
 }  // namespace
@@ -335,6 +339,27 @@ TEST_CASE(
         int working = 0;
         for (auto& process : processes) working += makes_id(process) ? 1 : 0;
         CHECK(working >= 1);
+    }
+}
+
+TEST_CASE("a process that dies before or after any write of its mark hands over without a repeat") {
+    for (int fatal_step = 1; fatal_step <= 6; ++fatal_step) {
+        const mark_in_folder shared;
+        const auto first = test::in_child([&](int descriptor) {
+            int steps = 0;
+            std::uint64_t last = 0;
+            const auto step = [&] {
+                if (++steps != fatal_step) return;
+                test::write_all(descriptor, &last, sizeof(last));
+                ::kill(::getpid(), SIGKILL);
+            };
+            instance<twitter, eventful_file_mark> service({shared.mark, step, step});
+            for (milliseconds time(0); time < milliseconds(100); ++time) last = service.at(time).id;
+        });
+        std::uint64_t last = 0;
+        REQUIRE(first.output.size() == sizeof(last));
+        std::memcpy(&last, first.output.data(), sizeof(last));
+        CHECK(instance(shared.mark).at({}).id > last);
     }
 }
 
