@@ -264,10 +264,8 @@ concept hashable = std::equality_comparable<T> && requires(const T& x) {
 
 }
 
-// <coterie/causality/total_less.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::causality {
-
-namespace detail {
+// <coterie/causality/detail/clock_as_key.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::causality::detail {
 
 template <class Clock>
 struct clock_as_key {};
@@ -279,16 +277,6 @@ template <class T>
 constexpr std::uint64_t with_hash_of(std::uint64_t hash, const T& value) {
     return coterie::detail::mix64(hash + 0x9E3779B97F4A7C15U + std::hash<T>()(value));
 }
-
-}
-
-struct total_less {
-
-    template <detail::keyable_clock Clock>
-    [[nodiscard]] constexpr bool operator()(const Clock& a, const Clock& b) const {
-        return detail::clock_as_key<Clock>::is_less(a, b);
-    }
-};
 
 }
 
@@ -4185,6 +4173,14 @@ template <class T>
     return (a <=> b.value) == std::partial_ordering::unordered;
 }
 
+struct total_less {
+
+    template <detail::keyable_clock Clock>
+    [[nodiscard]] constexpr bool operator()(const Clock& a, const Clock& b) const {
+        return detail::clock_as_key<Clock>::is_less(a, b);
+    }
+};
+
 namespace detail {
 
 struct named_counter {
@@ -4948,7 +4944,9 @@ struct coterie::causality::detail::clock_as_key<
     using set = dotted_version_vector_set<Value, Replica>;
 
     static bool is_less(const set& a, const set& b) {
-        if (a.context() != b.context()) return total_less()(a.context(), b.context());
+        const version_vector<Replica> seen_by_a = a.context();
+        const version_vector<Replica> seen_by_b = b.context();
+        if (seen_by_a != seen_by_b) return total_less()(seen_by_a, seen_by_b);
 
         for (std::size_t i = 0; i < a.servers_.size(); ++i) {
             const std::size_t in_a = a.servers_[i].values.size();
@@ -5303,7 +5301,7 @@ public:
         if (is_remote_last)
             return refuse(clock_errc::remote_too_far_ahead, (word >> 16) - *physical);
 
-        if (latest > *physical && !is_too_far(word >> 16, latest)) return word;
+        if (!is_too_far(word >> 16, latest)) return word;
         return refuse(clock_errc::clock_too_far_behind, (word >> 16) - *physical);
     }
 

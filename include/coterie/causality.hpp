@@ -16,6 +16,5 @@
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/causality/retired_replicas.hpp>
 #include <coterie/causality/stability_frontier.hpp>
-#include <coterie/causality/total_less.hpp>
 #include <coterie/causality/vector_clock.hpp>
 #include <coterie/causality/version_vector.hpp>

@@ -2,8 +2,6 @@
 
 // The partially ordered clocks as keys: their total order, and their hash.
 
-#include <coterie/causality/total_less.hpp>
-
 #include <algorithm>
 #include <chrono>
 #include <cstddef>

@@ -28,7 +28,7 @@
 #include <sys/timex.h>
 #endif
 
-#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
+#include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>
@@ -162,7 +162,8 @@ struct clock_interval {
     friend constexpr bool operator==(const clock_interval&, const clock_interval&) = default;
 
     /// Compares two intervals: less if `a` ended before `b` began; equivalent if they are the same; unordered if they
-    /// overlap, or if one of them is not synchronised. A partial order: to sort intervals, pass `total_less`.
+    /// overlap, or if one of them is not synchronised. A partial order: to sort intervals, pass `total_less` from
+    /// version_vector.hpp.
     friend constexpr std::partial_ordering operator<=>(const clock_interval& a,
                                                        const clock_interval& b) noexcept;
 };

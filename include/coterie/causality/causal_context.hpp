@@ -22,12 +22,12 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/causality/detail/dot_cloud.hpp>
 #include <coterie/causality/detail/pinnable.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/printer.hpp>

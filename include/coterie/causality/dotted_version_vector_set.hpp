@@ -25,10 +25,10 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/detail/same_value.hpp>
@@ -264,7 +264,9 @@ struct coterie::causality::detail::clock_as_key<
     using set = dotted_version_vector_set<Value, Replica>;
 
     static bool is_less(const set& a, const set& b) {
-        if (a.context() != b.context()) return total_less()(a.context(), b.context());
+        const version_vector<Replica> seen_by_a = a.context();
+        const version_vector<Replica> seen_by_b = b.context();
+        if (seen_by_a != seen_by_b) return total_less()(seen_by_a, seen_by_b);
         // Both know the same writes. The one that has removed more of them is later.
         for (std::size_t i = 0; i < a.servers_.size(); ++i) {
             const std::size_t in_a = a.servers_[i].values.size();

@@ -22,10 +22,10 @@
 #include <string>
 #include <utility>
 
+#include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/causality/version_vector.hpp>
 #include <coterie/core/detail/printer.hpp>
 #include <coterie/core/expected.hpp>

@@ -22,11 +22,11 @@
 #include <utility>
 #include <vector>
 
+#include <coterie/causality/detail/clock_as_key.hpp>
 #include <coterie/causality/detail/counter_table.hpp>
 #include <coterie/causality/dot.hpp>
 #include <coterie/causality/error.hpp>
 #include <coterie/causality/replica_id.hpp>
-#include <coterie/causality/total_less.hpp>  // IWYU pragma: export
 #include <coterie/core/assert.hpp>
 #include <coterie/core/detail/cursor_iterator.hpp>
 #include <coterie/core/detail/last_resort.hpp>
@@ -125,6 +125,24 @@ template <class T>
 [[nodiscard]] bool concurrent(const T& a, coterie::detail::last_resort<const T> b) {
     return (a <=> b.value) == std::partial_ordering::unordered;
 }
+
+/// Orders clocks totally, with each cause before its effects.
+///
+/// With `<`, a std::set or a std::map takes concurrent clocks for one key, and a sort may put an effect before its cause.
+///
+///   std::map<causality::vector_clock<>, std::string, causality::total_less> versions;
+///   std::ranges::sort(log, causality::total_less(), &event::clock);
+///
+/// It takes a version_vector, vector_clock, causal_context, dotted_version_vector_set or clock_interval. If `a < b`,
+/// then `a` comes first. Of two concurrent clocks, the same one comes first on every node. Only equal clocks tie.
+/// These types also have a std::hash. Complexity: linear in the size of the clocks.
+struct total_less {
+    /// Returns whether `a` comes before `b`.
+    template <detail::keyable_clock Clock>
+    [[nodiscard]] constexpr bool operator()(const Clock& a, const Clock& b) const {
+        return detail::clock_as_key<Clock>::is_less(a, b);
+    }
+};
 
 // --- details ---------------------------------------------------------------------------------------
 

@@ -72,7 +72,7 @@ public:
         if (is_remote_last)
             return refuse(clock_errc::remote_too_far_ahead, (word >> 16) - *physical);
         // After a step back all timestamps are ahead. They go on as far as they could have without that step.
-        if (latest > *physical && !is_too_far(word >> 16, latest)) return word;
+        if (!is_too_far(word >> 16, latest)) return word;
         return refuse(clock_errc::clock_too_far_behind, (word >> 16) - *physical);
     }
 
