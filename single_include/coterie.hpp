@@ -27600,6 +27600,7 @@ enum class error_class : std::uint8_t {
     ambiguous,
     permanent,
     refused,
+
     cancelled,
 };
 
@@ -27617,6 +27618,14 @@ enum class error_class : std::uint8_t {
 
 [[nodiscard]] constexpr bool is_retryable(error_class e) noexcept {
     return e <= error_class::ambiguous;
+}
+
+namespace detail {
+
+constexpr bool has_unknown_outcome(error_class e) noexcept {
+    return e == error_class::ambiguous || e == error_class::cancelled;
+}
+
 }
 
 enum class stop_reason : std::uint8_t {
@@ -28266,6 +28275,11 @@ public:
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G&& random);
 
+    constexpr void on_cancel() {
+        may_be_done_ = true;
+        stop(error_class::cancelled, stop_reason::cancelled);
+    }
+
     constexpr void on_success(steady_time now) {
         budget_->on_success(now, cause());
         observer_->on_success(attempts_);
@@ -28283,6 +28297,11 @@ public:
 
     [[nodiscard]] constexpr std::chrono::nanoseconds remaining() const noexcept {
         return std::min(deadline_.remaining(attempt_at_), policy_->attempt_timeout);
+    }
+
+    [[nodiscard]] constexpr error_class class_at(steady_time now, error_class e) const noexcept {
+        if (e != error_class::cancelled) return e;
+        return now >= saturating_add(attempt_at_, remaining()) ? error_class::ambiguous : e;
     }
 
 private:
@@ -28324,8 +28343,9 @@ template <random_bit_generator G>
 constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_failure(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G&& random) {
+    e = class_at(now, e);
     if (is_retryable(e)) budget_->on_failure(now, e);
-    if (e == error_class::ambiguous) may_be_done_ = true;
+    if (detail::has_unknown_outcome(e)) may_be_done_ = true;
     if (e == error_class::refused) tell_unsent(now);
     if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
 
@@ -28425,6 +28445,15 @@ struct attempt {
     deadline until;
 
     std::chrono::nanoseconds remaining = no_limit;
+
+    [[nodiscard]] constexpr std::chrono::milliseconds timeout() const noexcept {
+        constexpr std::chrono::milliseconds shortest(1);
+        constexpr std::chrono::milliseconds longest = std::chrono::days(24);
+        if (remaining <= shortest) return shortest;
+        if (remaining >= longest) return longest;
+
+        return std::chrono::ceil<std::chrono::milliseconds>(remaining);
+    }
 };
 
 struct failure {
@@ -28489,6 +28518,22 @@ struct retry_environment {
 };
 
 namespace detail {
+
+struct attempt_failure : failure {
+
+    bool may_be_done = false;
+
+    bool is_call_cancelled = false;
+};
+
+template <class Classified>
+constexpr attempt_failure to_attempt_failure(Classified classified) {
+    if constexpr (std::is_same_v<Classified, attempt_failure>) {
+        return classified;
+    } else {
+        return {failure(std::move(classified))};
+    }
+}
 
 template <class Environment>
 struct owned_environment {
@@ -28691,7 +28736,7 @@ public:
 
     [[nodiscard]] constexpr bool begin_attempt() {
         if (has_ended() || is_in_flight_) return false;
-        if (has_gates || retries_.until().exists()) {
+        if (has_gates || retries_.remaining() != no_limit) {
             const steady_time now = here_.clock.now();
             if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
             if (!enter_gates(now)) return false;
@@ -28717,11 +28762,19 @@ public:
     template <class E>
     [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
                                                                         const failure& f) {
+        return on_error(error, detail::attempt_failure{f});
+    }
+
+    template <class E, std::same_as<detail::attempt_failure> Failure>
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
+                                                                        const Failure& f) {
+        if (f.is_call_cancelled) cancel();
         if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
-        failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
+        failed_attempt failed{retries_.attempts(), retries_.class_at(now, f.what), std::nullopt};
         retry_after_ = f.retry_after;
-        end_attempt(now, f);
+        if (f.may_be_done) may_be_done_ = true;
+        end_attempt(now, {failed.what, f.retry_after});
         if (!has_ended()) failed.delay = retry_at_ - now;
         detail::error_hook<E>::tell(here_.observer, error, failed);
         return next_step();
@@ -28731,8 +28784,10 @@ public:
         if (has_ended()) return;
         const steady_time now = here_.clock.now();
         if (is_in_flight_) {
-            is_outcome_unknown_ = true;
-            end_attempt(now, error_class::cancelled);
+            leave_gates(now, error_class::cancelled);
+            retry_after_.reset();
+            reason_ = stop_reason::cancelled;
+            retries_.on_cancel();
         } else {
             keep_reason(retries_.on_wake(now, false, last_class_));
         }
@@ -28752,7 +28807,7 @@ public:
     }
 
     [[nodiscard]] constexpr bool may_be_done() const noexcept {
-        return is_outcome_unknown_ || retries_.may_be_done();
+        return may_be_done_ || retries_.may_be_done();
     }
 
 private:
@@ -28791,8 +28846,7 @@ private:
 
         report.attempts = attempts_begun() - (refused_by_ ? 1 : 0);
         report.reason = has_ended() ? reason_ : unfinished_reason();
-        const bool was_cut_off =
-            has_ended() ? last_class_ == error_class::cancelled : !is_waiting();
+        const bool was_cut_off = !has_ended() && !is_waiting();
         report.may_be_done = may_be_done() || was_cut_off;
         report.retry_after = retry_after_;
         report.refused_by = refused_by();
@@ -28838,14 +28892,12 @@ private:
 
     constexpr void leave_gates(steady_time now, error_class e) {
         is_in_flight_ = false;
-        if (e != error_class::cancelled) {
-            gates_.leave(now, outcome_of(e));
-        } else if (now >= retries_.until().at()) {
 
-            is_outcome_unknown_ = true;
-            gates_.leave(now, gate_outcome::overloaded);
-        } else {
+        e = retries_.class_at(now, e);
+        if (e == error_class::cancelled) {
             gates_.cancel(now);
+        } else {
+            gates_.leave(now, outcome_of(e));
         }
     }
 
@@ -28861,7 +28913,7 @@ private:
     int exceptions_before_ = 0;
     bool is_in_flight_ = false;
     bool has_succeeded_ = false;
-    bool is_outcome_unknown_ = false;
+    bool may_be_done_ = false;
 };
 
 }
@@ -31414,7 +31466,7 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
             return detail::succeeded<retried<Reported>>(result);
         }
         const auto& error = result.error();
-        if (const auto next = call.on_error(error, failure(classify(error)))) {
+        if (const auto next = call.on_error(error, detail::to_attempt_failure(classify(error)))) {
             if (!sleeper.sleep_until(*next)) call.cancel();
         }
         if (!call.begin_attempt())
@@ -31424,8 +31476,8 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
 
 }
 
-template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, class Budget,
-          class Observer, class Operation, class Classify>
+template <backoff_policy Backoff = exponential_backoff<>, class Clock, sleeper Sleeper,
+          class Random, class Budget, class Observer, class Operation, class Classify>
 [[nodiscard]] constexpr auto retry_call(
     const retry_policy<Backoff>& policy, deadline until,
     const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here, Operation&& operation,
@@ -31435,8 +31487,8 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
     return detail::make_attempts<result>(call, here.sleeper, operation, classify);
 }
 
-template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
-          class Classify>
+template <backoff_policy Backoff = exponential_backoff<>, coterie::detail::environment Environment,
+          class Operation, class Classify>
 [[nodiscard]] auto retry_call(const retry_policy<Backoff>& policy, deadline until,
                               const Environment& env, Operation&& operation, Classify&& classify) {
     return retry::retry_call(policy, until, retry_environment{env, env, env}, operation, classify);
@@ -31448,6 +31500,11 @@ template <backoff_policy Backoff, coterie::detail::environment Environment, clas
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
+
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
 
 template <template <class...> class Task, class Result, class Reported, class Policy,
           class Environment, class Gates, class Operation, class Classify>
@@ -31465,7 +31522,7 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
             co_return detail::succeeded<retried<Reported>>(result);
         }
         const auto& error = result.error();
-        if (const auto next = call.on_error(error, failure(classify(error)))) {
+        if (const auto next = call.on_error(error, detail::to_attempt_failure(classify(error)))) {
             if constexpr (coterie::detail::environment<
                               std::remove_cvref_t<decltype(here.sleeper)>>) {
                 here.sleeper.sleep_until(*next);
@@ -31479,11 +31536,15 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
     }
 }
 
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
+
 }
 
-template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
-          class Sleeper, class Random, class Budget, class Observer, class Operation,
-          class Classify>
+template <template <class...> class Task, class Result,
+          backoff_policy Backoff = exponential_backoff<>, class Clock, class Sleeper, class Random,
+          class Budget, class Observer, class Operation, class Classify>
 [[nodiscard]] Task<detail::retried<Result>> retry_async(
     retry_policy<Backoff> policy, deadline until,
     retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
@@ -31492,8 +31553,9 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
         std::move(policy), until, here, std::tuple(), std::move(operation), std::move(classify));
 }
 
-template <template <class...> class Task, class Result, backoff_policy Backoff,
-          coterie::detail::environment Environment, class Operation, class Classify>
+template <template <class...> class Task, class Result,
+          backoff_policy Backoff = exponential_backoff<>, coterie::detail::environment Environment,
+          class Operation, class Classify>
 [[nodiscard]] Task<detail::retried<Result>> retry_async(retry_policy<Backoff> policy,
                                                         deadline until, const Environment& env,
                                                         Operation operation, Classify classify) {
@@ -31507,6 +31569,25 @@ template <template <class...> class Task, class Result, backoff_policy Backoff,
 // <coterie/retry/pipeline.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
+namespace detail {
+
+template <class Backoff>
+struct policy_holder {
+    retry_policy<Backoff> held_policy;
+};
+
+template <class Backoff, class Environment, class Gates>
+class call_with_policy : policy_holder<Backoff>, public call_state<Backoff, Environment, Gates> {
+public:
+    call_with_policy(const retry_policy<Backoff>& policy, deadline until, const Environment& here,
+                     Gates gates)
+        : policy_holder<Backoff>{policy},
+          call_state<Backoff, Environment, Gates>(this->held_policy, until, here,
+                                                  std::move(gates)) {}
+};
+
+}
+
 template <class... Gates>
 concept gates_in_order = detail::are_in_order<Gates...>();
 
@@ -31516,8 +31597,8 @@ class pipeline {
 public:
     explicit constexpr pipeline(Gates... gates) : gates_(gates...) {}
 
-    template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, class Budget,
-              class Observer, class Operation, class Classify>
+    template <backoff_policy Backoff = exponential_backoff<>, class Clock, sleeper Sleeper,
+              class Random, class Budget, class Observer, class Operation, class Classify>
     [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
                             const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
                             Operation&& operation, Classify&& classify) const {
@@ -31529,9 +31610,9 @@ public:
                                                               classify);
     }
 
-    template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
-              class Sleeper, class Random, class Budget, class Observer, class Operation,
-              class Classify>
+    template <template <class...> class Task, class Result,
+              backoff_policy Backoff = exponential_backoff<>, class Clock, class Sleeper,
+              class Random, class Budget, class Observer, class Operation, class Classify>
     [[nodiscard]] auto call_async(
         const retry_policy<Backoff>& policy, deadline until,
         const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
@@ -31546,19 +31627,22 @@ public:
         return call_state(policy, until, here, gates_);
     }
 
-    template <backoff_policy Backoff, class... Parts>
-    void start(const retry_policy<Backoff>&&, deadline,
-               const retry_environment<Parts...>&) const = delete;
+    template <backoff_policy Backoff = exponential_backoff<>, class... Parts>
+    [[nodiscard]] auto start(const retry_policy<Backoff>&& policy, deadline until,
+                             const retry_environment<Parts...>& here) const {
+        return detail::call_with_policy(policy, until, here, gates_);
+    }
 
-    template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
-              class Classify>
+    template <backoff_policy Backoff = exponential_backoff<>,
+              coterie::detail::environment Environment, class Operation, class Classify>
     [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
                             const Environment& env, Operation&& operation,
                             Classify&& classify) const {
         return call(policy, until, retry_environment{env, env, env}, operation, classify);
     }
 
-    template <template <class...> class Task, class Result, backoff_policy Backoff,
+    template <template <class...> class Task, class Result,
+              backoff_policy Backoff = exponential_backoff<>,
               coterie::detail::environment Environment, class Operation, class Classify>
     [[nodiscard]] auto call_async(const retry_policy<Backoff>& policy, deadline until,
                                   const Environment& env, Operation operation,
@@ -31573,8 +31657,12 @@ public:
                              const Environment& env) const {
         return call_state(policy, until, detail::owned_environment(env), gates_);
     }
-    template <backoff_policy Backoff, coterie::detail::environment Environment>
-    void start(const retry_policy<Backoff>&&, deadline, const Environment&) const = delete;
+    template <backoff_policy Backoff = exponential_backoff<>,
+              coterie::detail::environment Environment>
+    [[nodiscard]] auto start(const retry_policy<Backoff>&& policy, deadline until,
+                             const Environment& env) const {
+        return detail::call_with_policy(policy, until, detail::owned_environment(env), gates_);
+    }
 
 private:
     std::tuple<Gates...> gates_;
@@ -32721,12 +32809,33 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 // <coterie/adapt/detail/retry/call_parts.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
+template <class E>
+std::optional<retry::error_class> class_by_code([[maybe_unused]] const E& error) {
+    if constexpr (retry::detail::classified<E>) {
+        return retry::failure(retry::result_traits<E>::classify(error)).what;
+    } else if constexpr (requires { retry::classify_error_code(error.code()); }) {
+        return retry::classify_error_code(error.code());
+#ifdef __cpp_rtti
+    } else if constexpr (std::is_polymorphic_v<E>) {
+
+        const auto* const thrown = dynamic_cast<const std::system_error*>(&error);
+        if (thrown != nullptr) return retry::classify_error_code(thrown->code());
+#endif
+    }
+    return std::nullopt;
+}
+
+template <class Classify>
+concept one_class = std::is_same_v<std::remove_const_t<Classify>, retry::error_class>;
+
 template <class Classify, class E>
-retry::failure failure_of(Classify& classify, const E& error) {
-    if constexpr (std::is_same_v<std::remove_const_t<Classify>, retry::error_class>) {
-        return classify;
+retry::detail::attempt_failure failure_of(Classify& classify, const E& error) {
+    if constexpr (one_class<Classify>) {
+
+        const auto known = detail::class_by_code(error);
+        return {classify, known && retry::detail::has_unknown_outcome(*known)};
     } else {
-        return classify(error);
+        return retry::detail::to_attempt_failure(classify(error));
     }
 }
 
@@ -32803,8 +32912,8 @@ auto known_failure(Operation& operation, const Error& error, const auto& wall) {
 }
 
 template <class Classify, class Operation>
-retry::failure chosen_failure(Classify& classify, Operation& operation, const auto& error,
-                              const auto& wall) {
+retry::detail::attempt_failure chosen_failure(Classify& classify, Operation& operation,
+                                              const auto& error, const auto& wall) {
     constexpr bool is_known =
         !std::is_void_v<decltype(detail::known_failure(operation, error, wall))>;
     constexpr bool is_given = !std::is_same_v<Classify, by_traits>;
@@ -32812,13 +32921,13 @@ retry::failure chosen_failure(Classify& classify, Operation& operation, const au
                   "with_retry cannot tell which errors of this type are safe to retry. As the "
                   "next argument, pass a function that classifies an error, or "
                   "retry::error_class::transient if the operation may run twice");
-    retry::failure f;
-    if constexpr (is_known) f = detail::known_failure(operation, error, wall);
-    if constexpr (is_given) {
+    retry::failure known;
+    if constexpr (is_known) known = detail::known_failure(operation, error, wall);
+    retry::detail::attempt_failure f{known};
+    if constexpr (is_given) f = detail::failure_of(classify, error);
 
-        const retry::failure given = detail::failure_of(classify, error);
-        f = {given.what, given.retry_after ? given.retry_after : f.retry_after};
-    }
+    if (!f.retry_after) f.retry_after = known.retry_after;
+    if (one_class<Classify> && retry::detail::has_unknown_outcome(known.what)) f.may_be_done = true;
     if constexpr (std::derived_from<Operation, protocol_call>) {
         if (operation.may_be_done()) f.what = retry::error_class::ambiguous;
     }
@@ -33028,17 +33137,23 @@ struct caught {
 };
 
 template <class Classify, class... Exceptions>
-retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
-    retry::failure f;
+retry::detail::attempt_failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
+    retry::detail::attempt_failure f;
     visit_exception<Exceptions...>(error.thrown, [&]<class Entry>(Entry, const auto& e) {
         if constexpr (Entry::is_permanent) {
-            f = retry::error_class::permanent;
+            f.what = retry::error_class::permanent;
         } else {
             f = detail::failure_of(classify, e);
         }
     });
     return f;
 }
+
+struct code_classifier {
+    retry::error_class operator()(const auto& error) const {
+        return detail::class_by_code(error).value_or(retry::error_class::ambiguous);
+    }
+};
 
 template <class T>
 concept awaitable = requires(T value) { value.await_resume(); } ||
@@ -33085,6 +33200,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 template <class Exception>
 struct permanent {};
 
+inline constexpr detail::code_classifier by_error_code;
+
 class call_refused : public std::runtime_error {
 public:
     explicit call_refused(retry::gate_kind by)
@@ -33107,7 +33224,8 @@ Result::value_type value_or_throw(Result& result, const std::exception_ptr& last
 
 }
 
-template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+template <class... Exceptions, class... Gates,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class... Parts,
           class Operation, class Classify = retry::error_class>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
@@ -33135,8 +33253,9 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
     return detail::value_or_throw(result, last);
 }
 
-template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
-          class Classify = retry::error_class, class Options = retry_options<>>
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
               Classify&& classify = retry::error_class::transient, const Options& options = {}) {
@@ -33149,8 +33268,8 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
 }
 
 template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
-          class Options = retry_options<>>
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
               Operation&& operation, Classify&& classify = retry::error_class::transient,
@@ -33160,7 +33279,29 @@ auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy
                                           classify);
 }
 
-template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::call_options Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             (!detail::returns_errors<Operation>)
+auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+              const Options& options) {
+    return adapt::retry_on<Exceptions...>(policy, operation, retry::error_class::transient,
+                                          options);
+}
+
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::call_options Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             (!detail::returns_errors<Operation>)
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, const Options& options) {
+    return adapt::retry_on<Exceptions...>(env, policy, operation, retry::error_class::transient,
+                                          options);
+}
+
+template <class... Exceptions, class... Gates,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class... Parts,
           class Operation, class Classify = retry::error_class>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
              detail::returns_errors<Operation>
@@ -33172,8 +33313,9 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
     return adapt::retry_on<Exceptions...>(gates, policy, until, here, same, classify);
 }
 
-template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
-          class Classify = retry::error_class, class Options = retry_options<>>
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
              detail::returns_errors<Operation>
 COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
@@ -33184,8 +33326,8 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
 }
 
 template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
-          class Options = retry_options<>>
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
              detail::returns_errors<Operation>
 COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")

@@ -45,6 +45,7 @@
 #include <coterie/retry/circuit_breaker.hpp>
 
 #include "retry/call_scenarios.hpp"
+#include "retry/call_scripts.hpp"
 #include "support/catch.hpp"
 
 using namespace coterie;
@@ -232,6 +233,36 @@ net::awaitable<bool> call_for_value(stage& here, calls::policy_type p, Options o
     co_return result.has_value();
 }
 
+namespace scripts = test::scripts;
+
+/// Plays the random scripts with `call(player, operation, options)`, which returns a coroutine.
+///
+/// A backoff in a test_environment does not suspend, so no cancellation can arrive in it. The scenarios cover that.
+void check_asio_scripts(const auto& respond_to, const auto& call) {
+    scripts::check_scripts(scripts::cancellation::in_flight, [&](scripts::player& played) {
+        service s;
+        played.on_cancelled = [&] { s.signal.emit(net::cancellation_type::terminal); };
+        const auto operation = [&](retry::attempt a) { return respond_to(played, a); };
+        const adapt::retry_options<> options{.report = &played.report};
+        const bool was_aborted = s.run(call(played, operation, options)) == "aborted";
+        if (played.cancelled == scripts::cancellation::in_flight) {
+            CHECK(was_aborted);
+            CHECK(played.report.reason == retry::stop_reason::cancelled);
+        }
+    });
+}
+
+/// Waits until a timer of its own cancels the wait, as a request to a server that hangs does.
+net::awaitable<void> hang_until_timeout(retry::attempt a) {
+    const auto executor = co_await net::this_coro::executor;
+    net::steady_timer socket(executor, hours(24));
+    net::steady_timer timer(executor, a.timeout());
+    timer.async_wait([&](const adapt::detail::asio_error_code& error) {
+        if (!error) socket.cancel();
+    });
+    co_await socket.async_wait(net::use_awaitable);
+}
+
 template <class Operation>
 concept is_for_retry_on =
     requires(Operation operation) { adapt::retry_on<std::exception>(quick, operation); };
@@ -242,25 +273,97 @@ static_assert(!is_for_retry_on<throwing> && is_for_retry_on<int (*)()>);
 }  // namespace
 
 TEST_CASE("Asio's form with error values follows the manual") {
-    calls::check_form(
-        [](const auto& s, const auto& p, const auto& gates, auto& budget, auto& seen) {
-            stage here{s, seen};
-            here.run(gates, budget,
-                     [&](const auto& options) { return call_for_value(here, p, options); });
-        });
+    calls::check_form(calls::cancels::call, [](const auto& s, const auto& p, const auto& gates,
+                                               auto& budget, auto& seen) {
+        stage here{s, seen};
+        here.run(gates, budget,
+                 [&](const auto& options) { return call_for_value(here, p, options); });
+    });
 }
 
 TEST_CASE("Asio's form with exceptions follows the manual") {
-    calls::check_form(
-        [](const auto& s, const auto& p, const auto& gates, auto& budget, auto& seen) {
-            stage here{s, seen};
-            here.run(gates, budget, [&](const auto& options) {
-                return adapt::async_retry_on<calls::listed_error,
-                                             adapt::permanent<calls::not_found_error>>(
-                    p, [&](retry::attempt a) { return respond_or_throw(here, a); },
-                    calls::classify_exception, options);
-            });
+    calls::check_form(calls::cancels::call, [](const auto& s, const auto& p, const auto& gates,
+                                               auto& budget, auto& seen) {
+        stage here{s, seen};
+        here.run(gates, budget, [&](const auto& options) {
+            return adapt::async_retry_on<calls::listed_error,
+                                         adapt::permanent<calls::not_found_error>>(
+                p, [&](retry::attempt a) { return respond_or_throw(here, a); },
+                calls::classify_exception, options);
         });
+    });
+}
+
+TEST_CASE("async_retry follows the model on random scripts") {
+    const auto respond_to = [](scripts::player& played,
+                               retry::attempt a) -> net::awaitable<scripts::response> {
+        co_return played.respond(a);
+    };
+    check_asio_scripts(
+        respond_to,
+        [](scripts::player& played, auto operation, auto options) -> net::awaitable<void> {
+            const auto result = co_await adapt::async_retry(played.env, played.policy, operation,
+                                                            adapt::by_error_code, options);
+            played.check_result(result);
+        });
+}
+
+TEST_CASE("async_retry_on by the error code follows the model on random scripts") {
+    const auto respond_to = [](scripts::player& played, retry::attempt a) -> net::awaitable<void> {
+        played.respond_or_throw(a);
+        co_return;
+    };
+    check_asio_scripts(respond_to, [](scripts::player& played, auto operation, auto options) {
+        return adapt::async_retry_on<std::system_error>(played.env, played.policy, operation,
+                                                        adapt::by_error_code, options);
+    });
+}
+
+TEST_CASE("an attempt that its own timer cancels is a timeout") {
+    const bool is_idempotent = GENERATE(false, true);
+    const policy limited{
+        .max_attempts = 4, .is_idempotent = is_idempotent, .attempt_timeout = milliseconds(2)};
+    service s;
+    retry::call_report report;
+    s.options.report = &report;
+    CHECK(s.run(adapt::async_retry_on<net_error>(limited, hang_until_timeout, adapt::by_error_code,
+                                                 s.options)) == "aborted");
+    CHECK(report.attempts == (is_idempotent ? 4 : 1));
+    CHECK(report.may_be_done);
+    CHECK(s.breaker.try_acquire(steady_clock::now()).has_value() == !is_idempotent);
+}
+
+TEST_CASE("Asio's forms take a policy in braces, and options without a class") {
+    service s;
+    const test_environment env(1);
+    retry::call_report report;
+    const auto hang = [](retry::attempt a) { return hang_until_timeout(a); };
+    SECTION("async_retry_on") {
+        s.run(adapt::async_retry_on<net_error>(
+            {.max_attempts = 2, .attempt_timeout = milliseconds(1)}, hang, {.report = &report}));
+    }
+    SECTION("async_retry_on in a test environment") {
+        s.run(adapt::async_retry_on<net_error>(
+            env, {.max_attempts = 2, .attempt_timeout = milliseconds(1)}, hang,
+            {.report = &report}));
+    }
+    SECTION("async_retry") {
+        const auto task = [&]() -> net::awaitable<void> {
+            const returning fail{9};
+            const adapt::retry_options<> options{.report = &report};
+            // g++ 12 cannot compile these braces inside a co_await expression.
+            auto real = adapt::async_retry({.max_attempts = 3}, fail, error_class::transient);
+            auto tested = adapt::async_retry(env, {.max_attempts = 2, .is_idempotent = true}, fail,
+                                             error_class::ambiguous, options);
+            const auto first = co_await std::move(real);
+            const auto second = co_await std::move(tested);
+            CHECK(first.error().attempts == 3);
+            CHECK(second.error().attempts == 2);
+        };
+        CHECK(s.run(task()) == "returned");
+    }
+    CHECK(report.attempts == 2);
+    CHECK(report.may_be_done);
 }
 
 TEST_CASE("async_retry_on retries, rethrows the last exception, and names a refusal") {

@@ -55,9 +55,9 @@ struct stage {
 };
 
 /// Checks a form that takes `(stage, policy, gates, budget)`. Only the exceptions of the scenario may leave it.
-void check_on_stage(const auto& form) {
-    check_form([&](const scenario& s, const policy_type& policy, const auto& gates, auto& budget,
-                   outcome& seen) {
+void check_on_stage(cancels what, const auto& form) {
+    check_form(what, [&](const scenario& s, const policy_type& policy, const auto& gates,
+                         auto& budget, outcome& seen) {
         stage here(s, seen);
         try {
             form(here, policy, gates, budget);
@@ -75,7 +75,8 @@ struct awaited_attempt : test::event_loop::waiting {
 }  // namespace
 
 TEST_CASE("the blocking form with error values follows the manual") {
-    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+    check_on_stage(cancels::attempt, [](stage& here, const policy_type& policy, const auto& gates,
+                                        auto& budget) {
         const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};
         const auto operation = [&](retry::attempt) { return respond(here.attempt()); };
         const auto check = [&](const auto& result) {
@@ -92,8 +93,9 @@ TEST_CASE("the blocking form with error values follows the manual") {
 }
 
 TEST_CASE("the one-line form and its report follow the manual") {
-    check_on_stage([]<class Gates, class Budget>(stage& here, const policy_type& policy,
-                                                 const Gates& gates, Budget& budget) {
+    check_on_stage(cancels::attempt, []<class Gates, class Budget>(
+                                         stage& here, const policy_type& policy, const Gates& gates,
+                                         Budget& budget) {
         const retry::retry_environment env{here.clock, here, here.random};
         const auto operation = [&] { return respond(here.attempt()); };
         retry::call_report report;
@@ -110,7 +112,8 @@ TEST_CASE("the one-line form and its report follow the manual") {
 }
 
 TEST_CASE("the blocking form with exceptions follows the manual") {
-    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+    check_on_stage(cancels::attempt, [](stage& here, const policy_type& policy, const auto& gates,
+                                        auto& budget) {
         const retry::retry_environment env{here.clock, here, here.random, budget, here.seen};
         const auto operation = [&] { return respond_or_throw(here.attempt()); };
         try {
@@ -125,35 +128,37 @@ TEST_CASE("the blocking form with exceptions follows the manual") {
 }
 
 TEST_CASE("the callback form follows the manual") {
-    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
-        auto call =
-            gates.start(policy, here.until(),
-                        retry::retry_environment{here.clock, here, here.random, budget, here.seen});
-        std::optional<steady_time> timer = here.clock.now();
-        const auto on_response = [&](const response& r) {
-            if (r.has_value()) {
-                call.on_success();
-            } else if (r.error() == retry::error_class::cancelled) {
-                call.cancel();
-            } else if (const auto at = call.on_error(r.error(), r.error())) {
-                timer = *at;
+    check_on_stage(
+        cancels::call, [](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+            auto call = gates.start(
+                policy, here.until(),
+                retry::retry_environment{here.clock, here, here.random, budget, here.seen});
+            std::optional<steady_time> timer = here.clock.now();
+            const auto on_response = [&](const response& r) {
+                if (r.has_value()) {
+                    call.on_success();
+                } else if (r.error() == retry::error_class::cancelled) {
+                    call.cancel();
+                } else if (const auto at = call.on_error(r.error(), r.error())) {
+                    timer = *at;
+                }
+            };
+            while (timer.has_value()) {
+                const bool is_time = here.seen.attempts == 0 || here.sleep_until(*timer);
+                timer.reset();
+                if (!is_time) {
+                    call.cancel();
+                } else if (call.begin_attempt()) {
+                    on_response(respond(here.attempt()));
+                }
             }
-        };
-        while (timer.has_value()) {
-            const bool is_time = here.seen.attempts == 0 || here.sleep_until(*timer);
-            timer.reset();
-            if (!is_time) {
-                call.cancel();
-            } else if (call.begin_attempt()) {
-                on_response(respond(here.attempt()));
-            }
-        }
-        CHECK((call.reason() ? describe(*call.reason()) : "success") == here.seen.end);
-    });
+            CHECK((call.reason() ? describe(*call.reason()) : "success") == here.seen.end);
+        });
 }
 
 TEST_CASE("the coroutine form follows the manual") {
-    check_on_stage([](stage& here, const policy_type& policy, const auto& gates, auto& budget) {
+    check_on_stage(cancels::attempt, [](stage& here, const policy_type& policy, const auto& gates,
+                                        auto& budget) {
         const retry::retry_environment env{here.clock, here.loop, here.random, budget, here.seen};
         const auto operation = [&](retry::attempt) {
             return awaited_attempt{{&here.loop, here.clock.now()}, &here};

@@ -6,6 +6,7 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 #include <type_traits>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include <coterie/core/detail/platform.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
+#include <coterie/core/test_environment.hpp>
 #include <coterie/retry/backoff.hpp>
 #include <coterie/retry/circuit_breaker.hpp>
 #include <coterie/retry/retry_budget.hpp>
@@ -95,6 +97,82 @@ TEST_CASE("retry_on repeats a call that is not idempotent, unless its exception 
     };
     CHECK(status_of(careful) == 504);
     CHECK(charges == 1);
+}
+
+TEST_CASE(
+    "a thrown code is classified as a returned one, and one class does not hide its outcome") {
+    struct row {
+        std::errc code;
+        std::uint32_t attempts;
+        bool may_be_done;
+    };
+    const row expected = GENERATE(
+        row{std::errc::connection_refused, 3, false}, row{std::errc::timed_out, 1, true},
+        row{std::errc::connection_reset, 1, true}, row{std::errc::permission_denied, 1, false},
+        row{std::errc::operation_canceled, 1, true});
+    const auto give = [&] { return std::make_error_code(expected.code); };
+    const auto fail = [&] { throw std::system_error(give()); };
+    retry::call_report report;
+    const adapt::retry_options<> options{.report = &report};
+    const auto check_report = [&](std::uint32_t attempts) {
+        CHECK(report.attempts == attempts);
+        CHECK(report.may_be_done == expected.may_be_done);
+        report = {};
+    };
+    CHECK(adapt::with_retry(at_once, give, options) == expected.code);
+    check_report(expected.attempts);
+    CHECK_THROWS(adapt::retry_on<std::system_error>(at_once, fail, adapt::by_error_code, options));
+    check_report(expected.attempts);
+    CHECK_THROWS(adapt::retry_on<std::exception>(at_once, fail, adapt::by_error_code, options));
+    check_report(expected.attempts);
+
+    CHECK(adapt::with_retry(at_once, give, error_class::transient, options) == expected.code);
+    check_report(3);
+    CHECK_THROWS(adapt::retry_on<std::system_error>(at_once, fail, options));
+    check_report(3);
+    CHECK_THROWS(adapt::retry_on<std::exception>(at_once, fail, error_class::transient, options));
+    check_report(3);
+}
+
+TEST_CASE("a function that classifies a thrown code also decides whether the call may be done") {
+    const auto connect = [] {
+        throw std::system_error(std::make_error_code(std::errc::timed_out));
+    };
+    const auto was_not_sent = [](const std::system_error&) { return error_class::transient; };
+    retry::call_report report;
+    CHECK_THROWS(
+        adapt::retry_on<std::system_error>(at_once, connect, was_not_sent, {.report = &report}));
+    CHECK(report.attempts == 3);
+    CHECK_FALSE(report.may_be_done);
+}
+
+TEST_CASE("by its error code, an exception without one is ambiguous") {
+    retry::call_report report;
+    CHECK_THROWS(adapt::retry_on<http_error>(at_once, always_fails, adapt::by_error_code,
+                                             {.report = &report}));
+    CHECK(report.reason == retry::stop_reason::not_idempotent);
+}
+
+TEST_CASE("each form of retry_on takes a policy in braces") {
+    const test_environment env(1);
+    const retry::retry_environment here{env, env, env};
+    retry::call_report report;
+    CHECK(status_of([] { adapt::retry_on<http_error>({.max_attempts = 1}, always_fails); }) == 501);
+    CHECK(status_of([&] {
+              adapt::retry_on<http_error>({.max_attempts = 1}, always_fails, {.report = &report});
+          }) == 501);
+    CHECK(report.attempts == 1);
+    CHECK(status_of([&] { adapt::retry_on<http_error>(env, {.max_attempts = 5}, always_fails); }) ==
+          505);
+    CHECK(status_of([&] {
+              adapt::retry_on<http_error>(env, {.max_attempts = 6}, always_fails,
+                                          {.report = &report});
+          }) == 506);
+    CHECK(report.attempts == 6);
+    CHECK(status_of([&] {
+              adapt::retry_on<http_error>(retry::pipeline<>(), {.max_attempts = 7}, {}, here,
+                                          always_fails);
+          }) == 507);
 }
 
 TEST_CASE("retry_on rethrows the last exception with its dynamic type") {

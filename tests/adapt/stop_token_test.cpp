@@ -10,9 +10,12 @@
 #include <atomic>
 #include <chrono>
 #include <stop_token>
+#include <system_error>
 #include <thread>
 #include <vector>
 
+#include <coterie/adapt/with_retry.hpp>
+#include <coterie/core/random.hpp>
 #include <coterie/core/sleeper.hpp>
 
 #include "support/catch.hpp"
@@ -136,4 +139,25 @@ TEST_CASE("the token of a jthread ends the wait of its thread", "[concurrent]") 
         });
     }
     CHECK(result == 0);
+}
+
+TEST_CASE("a stop token ends a call whose attempt was cancelled after its own time") {
+    namespace retry = coterie::retry;
+    std::stop_source source;
+    steady_clock clock;
+    stop_token_sleeper sleep(source.get_token());
+    coterie::rng random(1);
+    const auto hang = [&](retry::attempt a) {
+        sleep.sleep_for(a.timeout());
+        if (a.number == 2) source.request_stop();
+        return std::errc::operation_canceled;
+    };
+    const retry::retry_policy<retry::constant_backoff<>> policy{.is_idempotent = true,
+                                                                .attempt_timeout = 1ms};
+    retry::call_report report;
+    CHECK(coterie::adapt::with_retry(retry::retry_environment{clock, sleep, random}, policy, hang,
+                                     {.report = &report}) == std::errc::operation_canceled);
+    CHECK(report.attempts == 2);
+    CHECK(report.reason == retry::stop_reason::cancelled);
+    CHECK(report.may_be_done);
 }

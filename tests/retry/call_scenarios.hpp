@@ -139,8 +139,14 @@ inline std::chrono::nanoseconds base_of(const scenario& s) {
 /// The breaker opens at three calls, if half of them have failed or all were slow.
 inline constexpr std::uint32_t breaker_calls = 3;
 
+/// What a form cancels. An error of the class `cancelled` concerns only its attempt, and is a timeout after the deadline.
+enum class cancels : std::uint8_t {
+    attempt,
+    call
+};
+
 /// Returns the outcome of a scenario by the manual, and the counts of a breaker.
-inline outcome model(const scenario& s, bool has_breaker, bool has_budget,
+inline outcome model(const scenario& s, cancels what, bool has_breaker, bool has_budget,
                      retry::call_tally& counts) {
     using enum retry::stop_reason;
     outcome o;
@@ -159,6 +165,8 @@ inline outcome model(const scenario& s, bool has_breaker, bool has_budget,
         if (f == fate::success) o.end = "success";
         if (f == fate::unlisted_exception) o.end = "exception";
         if (!o.end.empty()) return o;
+        if (f == fate::cancelled_after_deadline && what == cancels::attempt)
+            return stop(not_idempotent);
         if (f == fate::cancelled || f == fate::cancelled_after_deadline) return stop(cancelled);
         if (f == fate::not_found) return stop(permanent_error);
         if (f == fate::timeout && !s.is_idempotent) return stop(not_idempotent);
@@ -170,7 +178,7 @@ inline outcome model(const scenario& s, bool has_breaker, bool has_budget,
 }
 
 /// Runs each scenario as `form(scenario, policy, gates, budget, outcome)`, with and without a breaker and a budget.
-inline void check_form(const auto& form) {
+inline void check_form(cancels what, const auto& form) {
     for (const scenario& s : scenarios()) {
         const policy_type policy{.backoff = {.base = base_of(s)}, .is_idempotent = s.is_idempotent};
         for (const bool has_breaker : {false, true}) {
@@ -193,7 +201,7 @@ inline void check_form(const auto& form) {
                             : run(retry::pipeline<>());
 
                 retry::call_tally counts{};
-                const outcome expected = model(s, has_breaker, has_budget, counts);
+                const outcome expected = model(s, what, has_breaker, has_budget, counts);
                 CHECK(seen.attempts == expected.attempts);
                 CHECK(seen.delays == expected.delays);
                 CHECK(seen.end == expected.end);

@@ -75,3 +75,35 @@ TEST_CASE("the seed of an environment decides the jitter") {
     CHECK(time_of_call(1) == first);
     CHECK(time_of_call(2) != first);
 }
+
+TEST_CASE("each form takes a policy in braces") {
+    const test_environment env(1);
+    const retry::retry_environment here{env, env, env};
+    const retry::pipeline<> gates;
+    const auto check = [](const auto& result) { CHECK(result.error().attempts == 7); };
+    check(retry::retry_call({.max_attempts = 7}, {}, env, unavailable, transient));
+    check(retry::retry_call({.max_attempts = 7}, {}, here, unavailable, transient));
+    check(gates.call({.max_attempts = 7}, {}, env, unavailable, transient));
+    check(gates.call({.max_attempts = 7}, {}, here, unavailable, transient));
+
+    const auto check_task = [&](const auto& task) { check(task.result()); };
+    check_task(retry::retry_async<test::task, response>({.max_attempts = 7}, {}, env,
+                                                        await_unavailable, transient));
+    check_task(gates.call_async<test::task, response>({.max_attempts = 7}, {}, env,
+                                                      await_unavailable, transient));
+    check_task(retry::retry_async<test::task, response>({.max_attempts = 7}, {}, here,
+                                                        await_unavailable, transient));
+    check_task(gates.call_async<test::task, response>({.max_attempts = 7}, {}, here,
+                                                      await_unavailable, transient));
+
+    const auto check_steps = [&](auto& call) {
+        while (call.begin_attempt()) {
+            if (const auto next = call.on_error(503, transient(503))) env.sleep_until(*next);
+        }
+        CHECK(call.current().number == 7);
+    };
+    auto tested = gates.start({.max_attempts = 7}, {}, env);
+    auto own = gates.start({.max_attempts = 7}, {}, here);
+    check_steps(tested);
+    check_steps(own);
+}

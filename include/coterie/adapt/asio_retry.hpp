@@ -3,13 +3,15 @@
 
 // Retries in an Asio coroutine. The backoff waits on a timer of the coroutine's executor, and blocks no thread.
 //
-//   const auto page = co_await adapt::async_retry_on<std::system_error>(policy, [&] { return get(url); });
-//   const auto user = co_await adapt::async_retry(policy, [&] { return find(id); }, classify);   // expected
+//   const auto page = co_await adapt::async_retry_on<std::system_error>(policy, get, adapt::by_error_code);
+//   const auto user = co_await adapt::async_retry(policy, find, classify);   // expected
+//
+// To time out one attempt, let a timer cancel its socket after `attempt.timeout()`. That attempt is `ambiguous`.
 //
 // Asio's per-operation cancellation reaches the attempt in flight or the backoff. The call then throws Asio's
-// system_error with `operation_aborted`, as any other co_await does. A cancelled attempt is not retried. The gates
-// count it as a timeout if the deadline has passed, so give `call || timer` a deadline that is no later than the timer.
-// An attempt that still succeeds returns its value.
+// system_error with `operation_aborted`, as any other co_await does, and makes no further attempt. The gates count
+// a timeout if the attempt's time has passed, so give `call || timer` a deadline that is no later than the timer. An
+// attempt that still succeeds returns its value.
 //
 // For Boost.Asio, define COTERIE_BOOST_ASIO. g++ 12 destroys the captures of a lambda twice if the lambda is written
 // inside a co_await expression. With that compiler, capture by reference, or store the lambda in a variable first.
@@ -57,7 +59,7 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-/// The error of an attempt in a coroutine. It is empty if the attempt was cancelled.
+/// The error of an attempt in a coroutine. It is empty if the whole call was cancelled.
 template <class E>
 struct unless_cancelled {
     std::optional<E> error;
@@ -136,6 +138,12 @@ auto parts_of(const options_in<Options, Environment>& options) {
     return retry::detail::owned_environment(options.env);
 }
 
+// g++ warns that the frames of these coroutines hold the user's lambda, which has no linkage.
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
 /// Makes one attempt. After a cancellation, its error or exception only repeats that it was cancelled.
 template <class Operation>
 asio::awaitable<cancellable<awaited<Operation>>> attempt_unless_cancelled(Operation& operation,
@@ -186,8 +194,8 @@ asio::awaitable<expected<awaited<Operation>, Error>> attempt_catching(Operation&
 ///
 /// Returns: what retry::pipeline::call() returns, `expected<T, retry_error<gate_error<E>>>`. Errors: throws
 /// `operation_aborted` if it is cancelled. An exception of the operation ends the call and passes through.
-template <retry::backoff_policy Backoff, class Operation, class Classify,
-          class Options = retry_options<>>
+template <retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          class Classify, class Options = retry_options<>>
 [[nodiscard]] asio::awaitable<
     retry::detail::retried<retry::detail::guarded<detail::awaited<Operation>>>>
 async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify classify,
@@ -200,9 +208,11 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
     const auto attempt = [&](retry::attempt a) {
         return detail::attempt_unless_cancelled(operation, a);
     };
-    const auto classify_attempt = [&](const detail::unless_cancelled<error>& e) -> retry::failure {
-        if (!e.error) return retry::error_class::cancelled;
-        return detail::failure_of(classify, *e.error);
+    const auto classify_attempt = [&](const detail::unless_cancelled<error>& e) {
+        if (e.error) return detail::failure_of(classify, *e.error);
+        retry::detail::attempt_failure cancelled;
+        cancelled.is_call_cancelled = true;
+        return cancelled;
     };
     auto result = co_await options.gates
                       .template call_async<asio::awaitable, detail::cancellable<result_type>>(
@@ -225,8 +235,9 @@ async_retry(retry::retry_policy<Backoff> policy, Operation operation, Classify c
 ///
 /// Returns: the value of the operation, which may be void. Errors: those of retry_on(), and `operation_aborted` if it
 /// is cancelled.
-template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
-          class Classify = retry::error_class, class Options = retry_options<>>
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
 [[nodiscard]] asio::awaitable<detail::awaited<Operation>> async_retry_on(
     retry::retry_policy<Backoff> policy, Operation operation,
     Classify classify = retry::error_class::transient, Options options = Options()) {
@@ -238,8 +249,13 @@ template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
     co_return detail::value_or_throw(result, last);
 }
 
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
+
 /// Does what async_retry() does in a test_environment, whose time advances instead of a wait.
-template <coterie::detail::environment Environment, retry::backoff_policy Backoff, class Operation,
+template <coterie::detail::environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
           class Classify, class Options = retry_options<>>
 [[nodiscard]] auto async_retry(const Environment& env, const retry::retry_policy<Backoff>& policy,
                                Operation operation, Classify classify,
@@ -250,8 +266,8 @@ template <coterie::detail::environment Environment, retry::backoff_policy Backof
 
 /// Does what async_retry_on() does in a test_environment, whose time advances instead of a wait.
 template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
-          class Options = retry_options<>>
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
 [[nodiscard]] auto async_retry_on(const Environment& env,
                                   const retry::retry_policy<Backoff>& policy, Operation operation,
                                   Classify classify = retry::error_class::transient,
@@ -261,10 +277,33 @@ template <class... Exceptions, coterie::detail::environment Environment,
         detail::options_in<Options, Environment>{options, env});
 }
 
+/// Takes options without a `classify`, so the exceptions are `transient`.
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::call_options Options = retry_options<>>
+    requires(!detail::returns_errors<Operation, detail::awaited<Operation>>)
+[[nodiscard]] auto async_retry_on(const retry::retry_policy<Backoff>& policy, Operation operation,
+                                  const Options& options) {
+    return adapt::async_retry_on<Exceptions...>(policy, std::move(operation),
+                                                retry::error_class::transient, options);
+}
+
+/// Does the same in a test_environment.
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::call_options Options = retry_options<>>
+    requires(!detail::returns_errors<Operation, detail::awaited<Operation>>)
+[[nodiscard]] auto async_retry_on(const Environment& env,
+                                  const retry::retry_policy<Backoff>& policy, Operation operation,
+                                  const Options& options) {
+    return adapt::async_retry_on<Exceptions...>(env, policy, std::move(operation),
+                                                retry::error_class::transient, options);
+}
+
 // --- details ---------------------------------------------------------------------------------------
 
-template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
-          class Classify = retry::error_class, class Options = retry_options<>>
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
     requires detail::returns_errors<Operation, detail::awaited<Operation>>
 COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::async_retry.")
 [[nodiscard]] asio::awaitable<detail::awaited<Operation>> async_retry_on(
@@ -276,8 +315,8 @@ COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::asyn
 }
 
 template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
-          class Options = retry_options<>>
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
     requires detail::returns_errors<Operation, detail::awaited<Operation>>
 COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::async_retry.")
 [[nodiscard]] auto async_retry_on(const Environment& env,

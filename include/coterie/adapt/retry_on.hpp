@@ -4,7 +4,8 @@
 // Retries a function that throws. The template arguments name the exceptions to retry. The call returns the value of
 // the function, or rethrows its last exception. The thread sleeps between the attempts.
 //
-//   const auto page = adapt::retry_on<http_error>(policy, [&] { return get(url); });
+//   const auto page = adapt::retry_on<unavailable>({.max_attempts = 5}, [&] { return get(url); });
+//   adapt::retry_on<std::system_error>(policy, [&] { send(order); }, adapt::by_error_code);
 //   adapt::retry_on<http_error>(policy, [&] { put(url, page); }, classify,
 //                               adapt::retry_options{.until = until, .gates = guards, .budget = budget});
 //
@@ -40,6 +41,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::adapt {
 template <class Exception>
 struct permanent {};
 
+/// A `classify` that gives a thrown error code, as in std::system_error, the class that with_retry() gives to a returned one.
+///
+/// So a timeout is retried only with `is_idempotent`. An exception without a code is `ambiguous`. It also takes the codes
+/// that an operation of async_retry() returns.
+inline constexpr detail::code_classifier by_error_code;
+
 /// The exception of a call whose operation never ran, because a gate refused it or the deadline left no time.
 class call_refused : public std::runtime_error {
 public:
@@ -68,7 +75,8 @@ Result::value_type value_or_throw(Result& result, const std::exception_ptr& last
 /// Calls a function, and retries it if it throws one of `Exceptions`, with your clock, sleeper and generator.
 ///
 /// The arguments after `gates` are those of retry::pipeline::call(). See the short form below for the rest.
-template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+template <class... Exceptions, class... Gates,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class... Parts,
           class Operation, class Classify = retry::error_class>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<Backoff>& policy,
@@ -99,15 +107,16 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
 /// Calls a function, and retries it if it throws one of `Exceptions`.
 ///
 /// `operation` takes a retry::attempt or nothing. `classify` is the class of all these exceptions, or a function that
-/// returns a retry::failure for one. The default, `transient`, retries whatever `is_idempotent` says. Pass `ambiguous`
-/// for an exception that can follow a request which took effect. The call uses the steady clock, and the operating
-/// system seeds its jitter.
+/// returns a retry::failure for one. The default, `transient`, retries whatever `is_idempotent` says. Pass
+/// `by_error_code` for std::system_error, and `ambiguous` for another exception that can follow a request which took
+/// effect. The call uses the steady clock, and the operating system seeds its jitter.
 ///
 /// Returns: the value of the operation, which may be void. Errors: rethrows the last exception if there is no further
 /// attempt. Rethrows an exception of another type at once, which the gates count as a failure; see `permanent`. Throws
 /// call_refused if the operation never ran.
-template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
-          class Classify = retry::error_class, class Options = retry_options<>>
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
               Classify&& classify = retry::error_class::transient, const Options& options = {}) {
@@ -121,8 +130,8 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
 
 /// Does the same in a test_environment, whose time advances instead of a wait.
 template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
-          class Options = retry_options<>>
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation>
 auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
               Operation&& operation, Classify&& classify = retry::error_class::transient,
@@ -132,10 +141,34 @@ auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy
                                           classify);
 }
 
+/// Takes options without a `classify`, so the exceptions are `transient`.
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::call_options Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             (!detail::returns_errors<Operation>)
+auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
+              const Options& options) {
+    return adapt::retry_on<Exceptions...>(policy, operation, retry::error_class::transient,
+                                          options);
+}
+
+/// Does the same in a test_environment.
+template <class... Exceptions, coterie::detail::environment Environment,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::call_options Options = retry_options<>>
+    requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
+             (!detail::returns_errors<Operation>)
+auto retry_on(const Environment& env, const retry::retry_policy<Backoff>& policy,
+              Operation&& operation, const Options& options) {
+    return adapt::retry_on<Exceptions...>(env, policy, operation, retry::error_class::transient,
+                                          options);
+}
+
 // --- details ---------------------------------------------------------------------------------------
 
 // Each form has its own warning, since only a warning at the caller's line gets out of a system header.
-template <class... Exceptions, class... Gates, retry::backoff_policy Backoff, class... Parts,
+template <class... Exceptions, class... Gates,
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class... Parts,
           class Operation, class Classify = retry::error_class>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
              detail::returns_errors<Operation>
@@ -147,8 +180,9 @@ auto retry_on(const retry::pipeline<Gates...>& gates, const retry::retry_policy<
     return adapt::retry_on<Exceptions...>(gates, policy, until, here, same, classify);
 }
 
-template <class... Exceptions, retry::backoff_policy Backoff, class Operation,
-          class Classify = retry::error_class, class Options = retry_options<>>
+template <class... Exceptions, retry::backoff_policy Backoff = retry::exponential_backoff<>,
+          class Operation, detail::classifier Classify = retry::error_class,
+          class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
              detail::returns_errors<Operation>
 COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")
@@ -159,8 +193,8 @@ auto retry_on(const retry::retry_policy<Backoff>& policy, Operation&& operation,
 }
 
 template <class... Exceptions, coterie::detail::environment Environment,
-          retry::backoff_policy Backoff, class Operation, class Classify = retry::error_class,
-          class Options = retry_options<>>
+          retry::backoff_policy Backoff = retry::exponential_backoff<>, class Operation,
+          detail::classifier Classify = retry::error_class, class Options = retry_options<>>
     requires detail::is_no_coroutine_or_else_call_async_retry_on<Operation> &&
              detail::returns_errors<Operation>
 COTERIE_DETAIL_DEPRECATED("This does not retry a returned error. Use adapt::with_retry.")

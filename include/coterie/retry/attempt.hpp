@@ -7,6 +7,8 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <type_traits>
+#include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/deprecated.hpp>
@@ -27,8 +29,20 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 struct attempt {
     std::uint32_t number;
     deadline until;
-    /// The timeout for the request: the time left before the deadline, at most `attempt_timeout`. It may be `no_limit`.
+    /// The time left before the deadline, at most `attempt_timeout`. It may be `no_limit`, or under a millisecond.
     std::chrono::nanoseconds remaining = no_limit;
+
+    /// Returns the timeout for the request: `remaining`, rounded up, and from 1 ms to 24 days.
+    ///
+    /// So it is never 0, which libcurl takes for no timeout. It fits the `int` of poll(), and cannot overflow a clock.
+    [[nodiscard]] constexpr std::chrono::milliseconds timeout() const noexcept {
+        constexpr std::chrono::milliseconds shortest(1);
+        constexpr std::chrono::milliseconds longest = std::chrono::days(24);
+        if (remaining <= shortest) return shortest;
+        if (remaining >= longest) return longest;
+        // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has ceil
+        return std::chrono::ceil<std::chrono::milliseconds>(remaining);
+    }
 };
 
 /// What your program says about an error: its class, and the server's wish.
@@ -53,7 +67,7 @@ struct failure {
 struct failed_attempt {
     /// The first attempt is number 1.
     std::uint32_t number;
-    /// The class that `classify` gave the error.
+    /// The class that `classify` gave the error; `ambiguous` in place of `cancelled` if the attempt's time had passed.
     error_class what;
     /// The backoff before the next attempt; empty if there is none.
     std::optional<std::chrono::nanoseconds> delay;
@@ -69,8 +83,7 @@ struct retry_error {
     stop_reason reason;
     /// The number of attempts. It is 0 if the deadline left no time for the first one.
     std::uint32_t attempts;
-    /// Whether an earlier attempt, or the last one, was `ambiguous` or was cancelled after the deadline: the server may have
-    /// done it.
+    /// Whether a failed attempt may have taken effect; see `call_report::may_be_done`.
     bool may_be_done = false;
 
     friend bool operator==(const retry_error&, const retry_error&) = default;
@@ -83,6 +96,7 @@ struct call_report {
     /// Why there was no further attempt; empty after a success.
     std::optional<stop_reason> reason = std::nullopt;
     /// Whether a failed attempt may have taken effect: it was `ambiguous` or cancelled, or an unlisted exception ended it.
+    /// One class for all errors decides only what is retried, so an error code such as `timed_out` still counts here.
     bool may_be_done = false;
     /// How long the server asked to wait after the last failed attempt; see `failure`.
     std::optional<std::chrono::nanoseconds> retry_after = std::nullopt;
@@ -109,6 +123,24 @@ struct retry_environment {
 // --- details ---------------------------------------------------------------------------------------
 
 namespace detail {
+
+/// A failure, with what the library's own forms know beyond its class.
+struct attempt_failure : failure {
+    /// The attempt may have taken effect, whatever its class.
+    bool may_be_done = false;
+    /// The caller has cancelled the whole call, and not only this attempt.
+    bool is_call_cancelled = false;
+};
+
+/// Converts the result of a `classify`.
+template <class Classified>
+constexpr attempt_failure to_attempt_failure(Classified classified) {
+    if constexpr (std::is_same_v<Classified, attempt_failure>) {
+        return classified;
+    } else {
+        return {failure(std::move(classified))};
+    }
+}
 
 /// A retry_environment with copies of a test_environment, for a call that outlasts the function that began it.
 template <class Environment>

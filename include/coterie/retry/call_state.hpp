@@ -8,13 +8,15 @@
 //   if (call.begin_attempt()) send(call.current());                // at first, and when the timer fires
 //   if (const auto at = call.on_error(error, classify(error))) timer.start(*at);    // or call.on_success()
 //
-// A cancelled attempt is never retried. After the deadline it is a timeout for the gates. Before the deadline it counts
-// only as a slow call of a breaker, and only if it took `slow_after`.
+// An attempt that is cancelled after its `remaining` is a timeout: the gates count it, and an idempotent call goes on.
+// An earlier cancellation ends the call. It counts only as a slow call of a breaker, and only if it took `slow_after`.
+// cancel() always ends the call.
 //
 // A call_state cannot be moved. Give your request a member of type `decltype(gates.start(...))`, and initialise it with
 // that call.
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <exception>
 #include <optional>
@@ -80,7 +82,7 @@ public:
     /// Requires: the call is new, or the time that on_error() returned has come.
     [[nodiscard]] constexpr bool begin_attempt() {
         if (has_ended() || is_in_flight_) return false;
-        if (has_gates || retries_.until().exists()) {
+        if (has_gates || retries_.remaining() != no_limit) {
             const steady_time now = here_.clock.now();
             if (!keep_reason(retries_.on_wake(now, true, last_class_))) return false;
             if (!enter_gates(now)) return false;
@@ -109,23 +111,34 @@ public:
     template <class E>
     [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
                                                                         const failure& f) {
+        return on_error(error, detail::attempt_failure{f});
+    }
+
+    /// Does the same for the library's own forms.
+    template <class E, std::same_as<detail::attempt_failure> Failure>
+    [[nodiscard]] constexpr expected<steady_time, stop_reason> on_error(const E& error,
+                                                                        const Failure& f) {
+        if (f.is_call_cancelled) cancel();
         if (has_ended() || is_waiting()) return next_step();
         const steady_time now = here_.clock.now();
-        failed_attempt failed{retries_.attempts(), f.what, std::nullopt};
+        failed_attempt failed{retries_.attempts(), retries_.class_at(now, f.what), std::nullopt};
         retry_after_ = f.retry_after;
-        end_attempt(now, f);
+        if (f.may_be_done) may_be_done_ = true;
+        end_attempt(now, {failed.what, f.retry_after});
         if (!has_ended()) failed.delay = retry_at_ - now;
         detail::error_hook<E>::tell(here_.observer, error, failed);
         return next_step();
     }
 
-    /// Cancels the attempt in flight, or the wait for the next one.
+    /// Cancels the whole call: the attempt in flight, or the wait for the next one.
     constexpr void cancel() {
         if (has_ended()) return;
         const steady_time now = here_.clock.now();
         if (is_in_flight_) {
-            is_outcome_unknown_ = true;
-            end_attempt(now, error_class::cancelled);
+            leave_gates(now, error_class::cancelled);
+            retry_after_.reset();
+            reason_ = stop_reason::cancelled;
+            retries_.on_cancel();
         } else {
             keep_reason(retries_.on_wake(now, false, last_class_));
         }
@@ -147,9 +160,9 @@ public:
         return is_too_late ? refused_by_deadline : refused_by_;
     }
 
-    /// Returns whether a failed attempt may have been done after all: it was `ambiguous`, timed out, or cancel() ended it.
+    /// Returns whether a failed attempt may have taken effect; see `call_report::may_be_done`.
     [[nodiscard]] constexpr bool may_be_done() const noexcept {
-        return is_outcome_unknown_ || retries_.may_be_done();
+        return may_be_done_ || retries_.may_be_done();
     }
 
 private:
@@ -189,8 +202,7 @@ private:
         // An attempt that a gate refused has a number, but the operation did not run.
         report.attempts = attempts_begun() - (refused_by_ ? 1 : 0);
         report.reason = has_ended() ? reason_ : unfinished_reason();
-        const bool was_cut_off =
-            has_ended() ? last_class_ == error_class::cancelled : !is_waiting();
+        const bool was_cut_off = !has_ended() && !is_waiting();
         report.may_be_done = may_be_done() || was_cut_off;
         report.retry_after = retry_after_;
         report.refused_by = refused_by();
@@ -237,14 +249,12 @@ private:
 
     constexpr void leave_gates(steady_time now, error_class e) {
         is_in_flight_ = false;
-        if (e != error_class::cancelled) {
-            gates_.leave(now, outcome_of(e));
-        } else if (now >= retries_.until().at()) {
-            // A timer that is raced against the whole call ends a hung attempt in this way.
-            is_outcome_unknown_ = true;
-            gates_.leave(now, gate_outcome::overloaded);
-        } else {
+        // A timer that is raced against the whole call cancels a hung attempt, which the gates must count.
+        e = retries_.class_at(now, e);
+        if (e == error_class::cancelled) {
             gates_.cancel(now);
+        } else {
+            gates_.leave(now, outcome_of(e));
         }
     }
 
@@ -260,7 +270,7 @@ private:
     int exceptions_before_ = 0;  // in flight when the last attempt began
     bool is_in_flight_ = false;
     bool has_succeeded_ = false;
-    bool is_outcome_unknown_ = false;
+    bool may_be_done_ = false;  // by an attempt whose class does not show it
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::retry

@@ -18,7 +18,8 @@ enum class error_class : std::uint8_t {
     ambiguous,
     permanent,  ///< it would fail again: bad request, forbidden; not tried again
     refused,    ///< this side refused the call: an open breaker, a throttle; not tried again
-    cancelled,  ///< nobody waits for the result; not tried again
+    /// the attempt was cut off, and may have been done; not tried again, but `ambiguous` once its own time has passed
+    cancelled,
 };
 
 [[nodiscard]] constexpr const char* describe(error_class e) noexcept {
@@ -39,6 +40,15 @@ enum class error_class : std::uint8_t {
 [[nodiscard]] constexpr bool is_retryable(error_class e) noexcept {
     return e <= error_class::ambiguous;
 }
+
+namespace detail {
+
+/// Returns whether an attempt that failed in this way may have taken effect.
+constexpr bool has_unknown_outcome(error_class e) noexcept {
+    return e == error_class::ambiguous || e == error_class::cancelled;
+}
+
+}  // namespace detail
 
 /// Why a call is not tried again.
 enum class stop_reason : std::uint8_t {

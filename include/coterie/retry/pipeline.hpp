@@ -32,6 +32,26 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
+namespace detail {
+
+template <class Backoff>
+struct policy_holder {
+    retry_policy<Backoff> held_policy;
+};
+
+/// A call_state with a copy of its policy. The copy is the first base, so that it outlives the call.
+template <class Backoff, class Environment, class Gates>
+class call_with_policy : policy_holder<Backoff>, public call_state<Backoff, Environment, Gates> {
+public:
+    call_with_policy(const retry_policy<Backoff>& policy, deadline until, const Environment& here,
+                     Gates gates)
+        : policy_holder<Backoff>{policy},
+          call_state<Backoff, Environment, Gates>(this->held_policy, until, here,
+                                                  std::move(gates)) {}
+};
+
+}  // namespace detail
+
 /// Gates in the order breaker, throttle, rate, concurrency, each at most once.
 template <class... Gates>
 concept gates_in_order = detail::are_in_order<Gates...>();
@@ -50,8 +70,8 @@ public:
     ///
     /// Returns: the value. Or a retry_error: its `error` has the last error or the gate that refused, and its
     /// `reason` says why there was no further attempt. If there was no time for any, the gate is `refused_by_deadline`.
-    template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, class Budget,
-              class Observer, class Operation, class Classify>
+    template <backoff_policy Backoff = exponential_backoff<>, class Clock, sleeper Sleeper,
+              class Random, class Budget, class Observer, class Operation, class Classify>
     [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
                             const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
                             Operation&& operation, Classify&& classify) const {
@@ -67,9 +87,9 @@ public:
     ///
     /// `Task` is the type of the coroutine, and of those that it awaits. The gates are copied into the coroutine.
     /// Their protections must outlive it, and the pipeline need not.
-    template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
-              class Sleeper, class Random, class Budget, class Observer, class Operation,
-              class Classify>
+    template <template <class...> class Task, class Result,
+              backoff_policy Backoff = exponential_backoff<>, class Clock, class Sleeper,
+              class Random, class Budget, class Observer, class Operation, class Classify>
     [[nodiscard]] auto call_async(
         const retry_policy<Backoff>& policy, deadline until,
         const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here,
@@ -86,14 +106,16 @@ public:
                              const retry_environment<Parts...>& here) const {
         return call_state(policy, until, here, gates_);
     }
-    /// A temporary policy would not outlive the call.
-    template <backoff_policy Backoff, class... Parts>
-    void start(const retry_policy<Backoff>&&, deadline,
-               const retry_environment<Parts...>&) const = delete;
+    /// Does the same with a temporary policy, which the call keeps. Returns: a class that derives from call_state.
+    template <backoff_policy Backoff = exponential_backoff<>, class... Parts>
+    [[nodiscard]] auto start(const retry_policy<Backoff>&& policy, deadline until,
+                             const retry_environment<Parts...>& here) const {
+        return detail::call_with_policy(policy, until, here, gates_);
+    }
 
     /// Makes a call in a test_environment, whose time advances instead of a wait.
-    template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
-              class Classify>
+    template <backoff_policy Backoff = exponential_backoff<>,
+              coterie::detail::environment Environment, class Operation, class Classify>
     [[nodiscard]] auto call(const retry_policy<Backoff>& policy, deadline until,
                             const Environment& env, Operation&& operation,
                             Classify&& classify) const {
@@ -101,7 +123,8 @@ public:
     }
 
     /// Makes a call in a test_environment, as a coroutine that does not suspend for a backoff.
-    template <template <class...> class Task, class Result, backoff_policy Backoff,
+    template <template <class...> class Task, class Result,
+              backoff_policy Backoff = exponential_backoff<>,
               coterie::detail::environment Environment, class Operation, class Classify>
     [[nodiscard]] auto call_async(const retry_policy<Backoff>& policy, deadline until,
                                   const Environment& env, Operation operation,
@@ -117,8 +140,12 @@ public:
                              const Environment& env) const {
         return call_state(policy, until, detail::owned_environment(env), gates_);
     }
-    template <backoff_policy Backoff, coterie::detail::environment Environment>
-    void start(const retry_policy<Backoff>&&, deadline, const Environment&) const = delete;
+    template <backoff_policy Backoff = exponential_backoff<>,
+              coterie::detail::environment Environment>
+    [[nodiscard]] auto start(const retry_policy<Backoff>&& policy, deadline until,
+                             const Environment& env) const {
+        return detail::call_with_policy(policy, until, detail::owned_environment(env), gates_);
+    }
 
 private:
     std::tuple<Gates...> gates_;

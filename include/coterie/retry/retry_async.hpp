@@ -26,6 +26,12 @@ namespace coterie::inline COTERIE_DETAIL_ABI::retry {
 
 namespace detail {
 
+// g++ warns that the frame of this coroutine holds the user's lambda, which has no linkage.
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
+
 /// Does what make_attempts() does, as a coroutine that owns its arguments.
 template <template <class...> class Task, class Result, class Reported, class Policy,
           class Environment, class Gates, class Operation, class Classify>
@@ -43,7 +49,7 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
             co_return detail::succeeded<retried<Reported>>(result);
         }
         const auto& error = result.error();
-        if (const auto next = call.on_error(error, failure(classify(error)))) {
+        if (const auto next = call.on_error(error, detail::to_attempt_failure(classify(error)))) {
             if constexpr (coterie::detail::environment<
                               std::remove_cvref_t<decltype(here.sleeper)>>) {
                 here.sleeper.sleep_until(*next);
@@ -57,6 +63,10 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
     }
 }
 
+#if defined(__GNUC__) && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
+
 }  // namespace detail
 
 /// Calls an operation until it succeeds or the policy says to stop, as a coroutine.
@@ -64,9 +74,9 @@ Task<retried<Reported>> await_attempts(Policy policy, deadline until, Environmen
 /// It does what retry_call() does. `Task<...>` is the type of the coroutine, and `Result` the expected that the
 /// operation gives. Policy, operation and classification are copied into the coroutine. The parts of the environment
 /// must outlive it. If the coroutine is destroyed while it waits, the call ends, and the budget gets its places back.
-template <template <class...> class Task, class Result, backoff_policy Backoff, class Clock,
-          class Sleeper, class Random, class Budget, class Observer, class Operation,
-          class Classify>
+template <template <class...> class Task, class Result,
+          backoff_policy Backoff = exponential_backoff<>, class Clock, class Sleeper, class Random,
+          class Budget, class Observer, class Operation, class Classify>
 [[nodiscard]] Task<detail::retried<Result>> retry_async(
     retry_policy<Backoff> policy, deadline until,
     retry_environment<Clock, Sleeper, Random, Budget, Observer> here, Operation operation,
@@ -76,8 +86,9 @@ template <template <class...> class Task, class Result, backoff_policy Backoff, 
 }
 
 /// Does the same in a test_environment. The coroutine advances its time, and does not suspend for a backoff.
-template <template <class...> class Task, class Result, backoff_policy Backoff,
-          coterie::detail::environment Environment, class Operation, class Classify>
+template <template <class...> class Task, class Result,
+          backoff_policy Backoff = exponential_backoff<>, coterie::detail::environment Environment,
+          class Operation, class Classify>
 [[nodiscard]] Task<detail::retried<Result>> retry_async(retry_policy<Backoff> policy,
                                                         deadline until, const Environment& env,
                                                         Operation operation, Classify classify) {

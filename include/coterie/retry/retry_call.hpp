@@ -43,7 +43,7 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
             return detail::succeeded<retried<Reported>>(result);
         }
         const auto& error = result.error();
-        if (const auto next = call.on_error(error, failure(classify(error)))) {
+        if (const auto next = call.on_error(error, detail::to_attempt_failure(classify(error)))) {
             if (!sleeper.sleep_until(*next)) call.cancel();
         }
         if (!call.begin_attempt())
@@ -63,8 +63,8 @@ constexpr retried<Reported> make_attempts(auto& call, auto& sleeper, auto& opera
 /// If the deadline leaves no time for the first attempt, there is none, and the error is default-constructed. An error
 /// type without a default constructor can come only from the operation, so the first attempt then always runs. A
 /// `pipeline` has no such limit. An exception of the operation ends the call and passes through.
-template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, class Budget,
-          class Observer, class Operation, class Classify>
+template <backoff_policy Backoff = exponential_backoff<>, class Clock, sleeper Sleeper,
+          class Random, class Budget, class Observer, class Operation, class Classify>
 [[nodiscard]] constexpr auto retry_call(
     const retry_policy<Backoff>& policy, deadline until,
     const retry_environment<Clock, Sleeper, Random, Budget, Observer>& here, Operation&& operation,
@@ -75,8 +75,8 @@ template <backoff_policy Backoff, class Clock, sleeper Sleeper, class Random, cl
 }
 
 /// Does the same in a test_environment, whose time advances instead of a wait.
-template <backoff_policy Backoff, coterie::detail::environment Environment, class Operation,
-          class Classify>
+template <backoff_policy Backoff = exponential_backoff<>, coterie::detail::environment Environment,
+          class Operation, class Classify>
 [[nodiscard]] auto retry_call(const retry_policy<Backoff>& policy, deadline until,
                               const Environment& env, Operation&& operation, Classify&& classify) {
     return retry::retry_call(policy, until, retry_environment{env, env, env}, operation, classify);

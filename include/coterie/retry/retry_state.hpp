@@ -10,7 +10,8 @@
 //   const auto again = call.on_failure(now, retry::error_class::transient, std::nullopt, random);
 //   if (again) timer.start(*again); else log(describe(again.error()));
 //
-// An ambiguous failure, such as a timeout, is tried again only if the policy says that the call is idempotent.
+// An ambiguous failure, such as a timeout, is tried again only if the policy says that the call is idempotent. An
+// attempt that is cancelled after its own time is a timeout too. To cancel the whole call, use on_cancel().
 
 #include <algorithm>
 #include <chrono>
@@ -147,6 +148,12 @@ public:
         steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
         G&& random);
 
+    /// Reports that the caller has cancelled the whole call while an attempt was in flight. The call has ended.
+    constexpr void on_cancel() {
+        may_be_done_ = true;
+        stop(error_class::cancelled, stop_reason::cancelled);
+    }
+
     /// Reports that the last attempt succeeded.
     constexpr void on_success(steady_time now) {
         budget_->on_success(now, cause());
@@ -164,7 +171,7 @@ public:
     /// Returns the number of attempts, the present one included.
     [[nodiscard]] constexpr std::uint32_t attempts() const noexcept { return attempts_; }
 
-    /// Returns whether a failed attempt may have been done after all: one was `ambiguous`.
+    /// Returns whether a failed attempt may have been done after all: one was `ambiguous` or cancelled.
     [[nodiscard]] constexpr bool may_be_done() const noexcept { return may_be_done_; }
 
     /// Returns the deadline of the call, which respects the `total_time` of the policy.
@@ -173,6 +180,14 @@ public:
     /// Returns the time from the start of the present attempt to the deadline, at most `attempt_timeout`.
     [[nodiscard]] constexpr std::chrono::nanoseconds remaining() const noexcept {
         return std::min(deadline_.remaining(attempt_at_), policy_->attempt_timeout);
+    }
+
+    /// Returns the class that on_failure() gives to `e`: a cancellation after `remaining()` is `ambiguous`.
+    ///
+    /// A timer usually ends a request by cancelling its socket, so the error alone does not show the timeout.
+    [[nodiscard]] constexpr error_class class_at(steady_time now, error_class e) const noexcept {
+        if (e != error_class::cancelled) return e;
+        return now >= saturating_add(attempt_at_, remaining()) ? error_class::ambiguous : e;
     }
 
 private:
@@ -216,8 +231,9 @@ template <random_bit_generator G>
 constexpr expected<steady_time, stop_reason> retry_state<Backoff, Budget, Observer>::on_failure(
     steady_time now, error_class e, std::optional<std::chrono::nanoseconds> retry_after,
     G&& random) {
+    e = class_at(now, e);
     if (is_retryable(e)) budget_->on_failure(now, e);
-    if (e == error_class::ambiguous) may_be_done_ = true;
+    if (detail::has_unknown_outcome(e)) may_be_done_ = true;
     if (e == error_class::refused) tell_unsent(now);
     if (const auto reason = reason_to_stop(e, retry_after)) return stop(e, *reason);
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <system_error>
 #include <type_traits>
 #include <utility>
 
@@ -12,17 +13,41 @@
 #include <coterie/core/detail/start_number.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/attempt.hpp>
+#include <coterie/retry/classify.hpp>
 #include <coterie/retry/error.hpp>
+#include <coterie/retry/result_traits.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
+/// Returns the class of an error by its traits, or that of an exception by its code. It is empty if there is neither.
+template <class E>
+std::optional<retry::error_class> class_by_code([[maybe_unused]] const E& error) {
+    if constexpr (retry::detail::classified<E>) {
+        return retry::failure(retry::result_traits<E>::classify(error)).what;
+    } else if constexpr (requires { retry::classify_error_code(error.code()); }) {
+        return retry::classify_error_code(error.code());
+#ifdef __cpp_rtti
+    } else if constexpr (std::is_polymorphic_v<E>) {
+        // The program may have listed a base class, such as std::exception.
+        const auto* const thrown = dynamic_cast<const std::system_error*>(&error);
+        if (thrown != nullptr) return retry::classify_error_code(thrown->code());
+#endif
+    }
+    return std::nullopt;
+}
+
+template <class Classify>
+concept one_class = std::is_same_v<std::remove_const_t<Classify>, retry::error_class>;
+
 /// Returns the failure that an error is. `classify` is a function, or one error_class for all errors.
 template <class Classify, class E>
-retry::failure failure_of(Classify& classify, const E& error) {
-    if constexpr (std::is_same_v<std::remove_const_t<Classify>, retry::error_class>) {
-        return classify;
+retry::detail::attempt_failure failure_of(Classify& classify, const E& error) {
+    if constexpr (one_class<Classify>) {
+        // One class for all errors says what to retry, and cannot know what became of this attempt.
+        const auto known = detail::class_by_code(error);
+        return {classify, known && retry::detail::has_unknown_outcome(*known)};
     } else {
-        return classify(error);
+        return retry::detail::to_attempt_failure(classify(error));
     }
 }
 

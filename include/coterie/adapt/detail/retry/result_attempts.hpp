@@ -10,6 +10,7 @@
 
 #include <coterie/adapt/detail/retry/call_parts.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/retry/attempt.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/result_traits.hpp>
@@ -54,8 +55,8 @@ auto known_failure(Operation& operation, const Error& error, const auto& wall) {
 }
 
 template <class Classify, class Operation>
-retry::failure chosen_failure(Classify& classify, Operation& operation, const auto& error,
-                              const auto& wall) {
+retry::detail::attempt_failure chosen_failure(Classify& classify, Operation& operation,
+                                              const auto& error, const auto& wall) {
     constexpr bool is_known =
         !std::is_void_v<decltype(detail::known_failure(operation, error, wall))>;
     constexpr bool is_given = !std::is_same_v<Classify, by_traits>;
@@ -63,13 +64,13 @@ retry::failure chosen_failure(Classify& classify, Operation& operation, const au
                   "with_retry cannot tell which errors of this type are safe to retry. As the "
                   "next argument, pass a function that classifies an error, or "
                   "retry::error_class::transient if the operation may run twice");
-    retry::failure f;
-    if constexpr (is_known) f = detail::known_failure(operation, error, wall);
-    if constexpr (is_given) {
-        // The server's wish holds whatever class the program gives the error.
-        const retry::failure given = detail::failure_of(classify, error);
-        f = {given.what, given.retry_after ? given.retry_after : f.retry_after};
-    }
+    retry::failure known;
+    if constexpr (is_known) known = detail::known_failure(operation, error, wall);
+    retry::detail::attempt_failure f{known};
+    if constexpr (is_given) f = detail::failure_of(classify, error);
+    // The server's wish holds whatever class the program gives the error.
+    if (!f.retry_after) f.retry_after = known.retry_after;
+    if (one_class<Classify> && retry::detail::has_unknown_outcome(known.what)) f.may_be_done = true;
     if constexpr (std::derived_from<Operation, protocol_call>) {
         if (operation.may_be_done()) f.what = retry::error_class::ambiguous;
     }

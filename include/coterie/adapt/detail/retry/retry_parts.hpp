@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <coterie/adapt/detail/retry/call_parts.hpp>
+#include <coterie/retry/attempt.hpp>
 #include <coterie/retry/call_state.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/result_traits.hpp>
@@ -78,17 +79,23 @@ struct caught {
 };
 
 template <class Classify, class... Exceptions>
-retry::failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
-    retry::failure f;
+retry::detail::attempt_failure failure_of(Classify& classify, const caught<Exceptions...>& error) {
+    retry::detail::attempt_failure f;
     visit_exception<Exceptions...>(error.thrown, [&]<class Entry>(Entry, const auto& e) {
         if constexpr (Entry::is_permanent) {
-            f = retry::error_class::permanent;
+            f.what = retry::error_class::permanent;
         } else {
             f = detail::failure_of(classify, e);
         }
     });
     return f;
 }
+
+struct code_classifier {
+    retry::error_class operator()(const auto& error) const {
+        return detail::class_by_code(error).value_or(retry::error_class::ambiguous);
+    }
+};
 
 template <class T>
 concept awaitable = requires(T value) { value.await_resume(); } ||
