@@ -26,6 +26,8 @@
 #include <coterie/retry/retry_state.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
+#include "common/load_picture.hpp"
+
 namespace examples {
 
 namespace {
@@ -99,8 +101,11 @@ any_backoff backoff_of(const herd_policy& p) {
     if (p.backoff == "constant") return {retry::constant_backoff<>{base}};
     if (p.backoff == "none") return {retry::exponential_backoff<retry::no_jitter>{base, cap}};
     if (p.backoff == "equal") return {retry::exponential_backoff<retry::equal_jitter>{base, cap}};
-    if (p.backoff == "proportional")
-        return {retry::exponential_backoff<retry::proportional_jitter>{base, cap}};
+    if (p.backoff == "proportional") {
+        const retry::proportional_jitter jitter(p.jitter_percent / 100);
+        return {retry::exponential_backoff<retry::proportional_jitter>{
+            .base = base, .cap = cap, .jitter = jitter}};
+    }
     if (p.backoff == "decorrelated") return {retry::decorrelated_jitter{base, cap}};
     return {retry::exponential_backoff<>{base, cap}};
 }
@@ -121,18 +126,29 @@ struct window {
     }
 };
 
-unsigned most_requests(const window& w, std::span<const herd_run> runs) {
-    unsigned most = 1;
-    for (const herd_run& run : runs) {
-        for (std::size_t s = w.first; s < w.last; ++s)
-            most = std::max(most, run.outcome.requests[s]);
-    }
-    return most;
-}
-
 std::string recovery_of(const overload_outcome& outcome) {
     if (!outcome.recovered_after.has_value()) return "not at all";
     return fmt::format("{} s", outcome.recovered_after->count());
+}
+
+load_picture picture_of(const overload_options& options, std::span<const herd_run> runs) {
+    const window w(options);
+    load_picture picture{
+        .title = fmt::format("Requests that reach a server which stands still for {} s",
+                             options.stands_still.count()),
+        .caption =
+            "Dashed: the server's capacity. Right: the time from the end of the outage until 90 % "
+            "of the calls succeed.",
+        .slice = overload_outcome::slice,
+        .outage_begins = w.outage_begins - w.first,
+        .outage_ends = w.outage_ends - w.first,
+        .capacity = static_cast<double>(overload_outcome::slice / options.work),
+        .rows = {}};
+    for (const herd_run& run : runs) {
+        const auto drawn = std::span(run.outcome.requests).subspan(w.first, w.last - w.first);
+        picture.rows.push_back({run.policy.describe(), drawn, recovery_of(run.outcome)});
+    }
+    return picture;
 }
 
 }  // namespace
@@ -147,6 +163,11 @@ std::string herd_policy::describe() const {
     if (gate == "rate" || gate == "concurrency") text += " limit";
     if (hedges) text += ", hedges";
     return text;
+}
+
+delay_sequence herd_policy::delays() const {
+    return [chosen = backoff_of(*this), state = any_backoff::state_type()](
+               coterie::rng& random) mutable { return chosen.next(state, random); };
 }
 
 std::span<const std::string> backoff_names() {
@@ -185,9 +206,8 @@ herd_run play_herd(const overload_options& options, const herd_policy& policy) {
 }
 
 std::string draw_herd(const overload_options& options, std::span<const herd_run> runs) {
-    static constexpr const char* blocks[] = {" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
     const window w(options);
-    const unsigned most = most_requests(w, runs);
+    const unsigned most = picture_of(options, runs).peak();
     const double slices_a_second = static_cast<double>(1s / overload_outcome::slice);
     std::size_t width = 0;
     for (const herd_run& run : runs) width = std::max(width, run.policy.describe().size());
@@ -197,11 +217,8 @@ std::string draw_herd(const overload_options& options, std::span<const herd_run>
                     "up again", w.last - w.outage_ends);
     for (const herd_run& run : runs) {
         text += fmt::format("   {:{}}  ", run.policy.describe(), width);
-        for (std::size_t s = w.first; s < w.last; ++s) {
-            const unsigned n = run.outcome.requests[s];
-            text +=
-                blocks[n == 0 ? 0 : std::min<std::size_t>(1 + std::size_t{n} * 8 / (most + 1), 8)];
-        }
+        for (std::size_t s = w.first; s < w.last; ++s)
+            text += load_bar(run.outcome.requests[s], most);
         text += fmt::format("  {:>15} {:>17.2f}\n", recovery_of(run.outcome),
                             run.outcome.requests_a_call);
     }
@@ -214,46 +231,7 @@ std::string draw_herd(const overload_options& options, std::span<const herd_run>
 }
 
 std::string herd_svg(const overload_options& options, std::span<const herd_run> runs) {
-    constexpr double left = 230, width = 640, height = 46, gap = 16, top = 54;
-    const window w(options);
-    const double most = most_requests(w, runs);
-    const double bottom = top + static_cast<double>(runs.size()) * (height + gap);
-    const auto x_of = [&](std::size_t slice) {
-        return left +
-               width * static_cast<double>(slice - w.first) / static_cast<double>(w.last - w.first);
-    };
-    std::string svg = fmt::format(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 1000 {:.0f}\" "
-        "font-family=\"sans-serif\" "
-        "font-size=\"13\">\n<rect width=\"1000\" height=\"{:.0f}\" fill=\"#fff\"/>\n"
-        "<text x=\"20\" y=\"28\" font-size=\"16\">Requests that reach a server which stands still "
-        "for {} s</text>\n"
-        "<rect x=\"{:.1f}\" y=\"{}\" width=\"{:.1f}\" height=\"{:.1f}\" fill=\"#f3d9d6\"/>\n",
-        bottom + 34, bottom + 34, options.stands_still.count(), x_of(w.outage_begins), top - 8,
-        x_of(w.outage_ends) - x_of(w.outage_begins), bottom - top + 8);
-    double y = top;
-    for (const herd_run& run : runs) {
-        std::string points = fmt::format("{:.1f},{:.1f}", left, y + height);
-        for (std::size_t s = w.first; s < w.last; ++s) {
-            const double high = height * run.outcome.requests[s] / most;
-            points += fmt::format(" {:.1f},{:.1f} {:.1f},{:.1f}", x_of(s), y + height - high,
-                                  x_of(s + 1), y + height - high);
-        }
-        const double capacity =
-            height * static_cast<double>(overload_outcome::slice / options.work) / most;
-        svg += fmt::format(
-            "<polygon points=\"{} {:.1f},{:.1f}\" fill=\"#4c78a8\"/>\n"
-            "<path d=\"M{:.1f} {:.1f}h{:.1f}\" stroke=\"#444\" stroke-dasharray=\"3 3\"/>\n"
-            "<text x=\"20\" y=\"{:.1f}\">{}</text>\n<text x=\"{:.1f}\" y=\"{:.1f}\">{}</text>\n",
-            points, left + width, y + height, left, y + height - capacity, width, y + height - 6,
-            run.policy.describe(), left + width + 12, y + height - 6, recovery_of(run.outcome));
-        y += height + gap;
-    }
-    return svg + fmt::format(
-                     "<text x=\"{:.1f}\" y=\"{:.1f}\" fill=\"#444\">dashed: what the server can "
-                     "do; right: nine calls "
-                     "of ten succeed again after</text>\n</svg>\n",
-                     left, bottom + 14);
+    return load_svg(picture_of(options, runs));
 }
 
 }  // namespace examples

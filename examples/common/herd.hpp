@@ -3,12 +3,19 @@
 
 // How a thousand clients behave after an outage, by how they retry: in words, in the terminal, and as SVG.
 
+#include <chrono>
+#include <functional>
 #include <span>
 #include <string>
+
+#include <coterie/core/random.hpp>
 
 #include "common/overload.hpp"
 
 namespace examples {
+
+/// Returns the next delay of a backoff at each call.
+using delay_sequence = std::function<std::chrono::nanoseconds(coterie::rng&)>;
 
 /// How clients retry, as people would say it.
 struct herd_policy {
@@ -19,9 +26,12 @@ struct herd_policy {
     double base_ms = 100;
     double cap_ms = 10'000;
     unsigned attempts = 4;
+    double jitter_percent = 20;  ///< of the backoff "proportional"
 
     /// "full jitter, ratio budget, breaker".
     [[nodiscard]] std::string describe() const;
+    /// Returns the backoff of one client, before its first failure.
+    [[nodiscard]] delay_sequence delays() const;
 };
 
 /// "at-once", "constant", "none", "full", ...

@@ -6,11 +6,15 @@
 //   herd                                       a few policies, side by side
 //   herd --policy equal --base 200 --budget ratio --gate breaker
 //   herd --svg herd.svg --seed 7
+//   herd --scene reconnect                     all clients lose their server at once, with and without jitter
+//   herd --delays --policy proportional --base 1000 --attempts 5
 //
 // Exit status: 2 for bad input.
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <initializer_list>
 #include <string>
 #include <vector>
 
@@ -23,6 +27,8 @@
 #include "common/herd.hpp"
 #include "common/overload.hpp"
 #include "common/program.hpp"
+#include "herd/delays.hpp"
+#include "herd/reconnect.hpp"
 
 namespace {
 
@@ -47,6 +53,36 @@ std::vector<std::string> strings(std::span<const std::string> names) {
     return {names.begin(), names.end()};
 }
 
+// A reconnect loop starts slowly, as gRPC's does, and does not give up.
+constexpr double reconnect_base_ms = 1000;
+constexpr unsigned most_attempts = 1000;
+
+/// Returns the jitters that the scene "reconnect" compares.
+std::vector<examples::herd_policy> each_jitter(examples::herd_policy policy) {
+    std::vector<examples::herd_policy> policies;
+    for (const char* jitter : {"none", "proportional", "equal", "full", "decorrelated"}) {
+        policy.backoff = jitter;
+        policies.push_back(policy);
+    }
+    return policies;
+}
+
+/// Plays a scene with each policy, and shows the progress if that takes a while.
+template <class Run>
+std::vector<Run> play_each(const examples::overload_options& options,
+                           const std::vector<examples::herd_policy>& policies,
+                           Run (*play)(const examples::overload_options&,
+                                       const examples::herd_policy&)) {
+    std::vector<Run> runs;
+    for (const auto& p : policies) {
+        if (options.clients > 2000)
+            fmt::print(stderr, "\r{}/{} policies", runs.size(), policies.size());
+        runs.push_back(play(options, p));
+    }
+    if (options.clients > 2000) fmt::print(stderr, "\r{:20}\r", "");
+    return runs;
+}
+
 int run(int argc, char** argv) {
     CLI::App app{"", "herd"};
     examples::set_help_text(
@@ -55,12 +91,22 @@ int run(int argc, char** argv) {
              "Simulates a thundering herd: many clients retry against one server after an outage.",
          .details = "It compares retry policies: exponential backoff with jitter, retry budgets, "
                     "circuit breakers, throttling and hedged requests. It shows the request rate "
-                    "over time, and how long the server takes to recover.",
+                    "over time, and how long the server takes to recover.\n"
+                    "In the scene stall, the server stands still while calls arrive at random "
+                    "times. Budgets and gates help there, and jitter does not. "
+                    "In the scene reconnect, all clients lose their server at once, which shows "
+                    "the gain of jitter. "
+                    "Its defaults are --base 1000 and --attempts 1000.",
          .example = "herd --policy full --budget ratio --gate breaker"});
     examples::overload_options options;
     examples::herd_policy policy;
     std::int64_t outage = options.stands_still.count();
+    std::string scene = "stall";
+    bool prints_delays = false;
     std::string svg;
+    app.add_option("--scene", scene, "what happens to the server")
+        ->check(examples::one_of({"stall", "reconnect"}))
+        ->capture_default_str();
     auto* const named =
         app.add_option("--policy", policy.backoff,
                        "backoff policy, where at-once has no backoff, constant has a fixed delay, "
@@ -74,9 +120,13 @@ int run(int argc, char** argv) {
     own(app.add_option("--cap", policy.cap_ms, "cap on the delay of the backoff, in ms")
             ->check(examples::between(0.001, 1e7))
             ->capture_default_str());
+    own(app.add_option("--jitter", policy.jitter_percent,
+                       "range of proportional jitter to either side, in percent")
+            ->check(examples::between(0.0, 100.0))
+            ->capture_default_str());
     own(app.add_option("--attempts", policy.attempts,
                        "number of attempts for each call, including the first")
-            ->check(examples::between(1U, 1000U))
+            ->check(examples::between(1U, most_attempts))
             ->capture_default_str());
     own(app.add_option("--budget", policy.budget, "retry budget that all clients share")
             ->check(examples::one_of(strings(examples::budget_names())))
@@ -88,6 +138,8 @@ int run(int argc, char** argv) {
             ->capture_default_str());
     own(app.add_flag("--hedges", policy.hedges,
                      "send a hedged request after 50 ms without a response"));
+    own(app.add_flag("--delays", prints_delays,
+                     "print the delays of the policy, and play no scene"));
     app.add_option("--clients", options.clients, "number of clients")
         ->check(examples::between(1U, 100'000U))
         ->capture_default_str();
@@ -103,31 +155,53 @@ int run(int argc, char** argv) {
         ->type_name("FILE")
         ->check(examples::writable_file());
     if (const auto status = examples::parse(app, argc, argv)) return *status;
+    const bool is_reconnect = scene == "reconnect";
+    if (is_reconnect && app.count("--base") == 0)
+        policy.base_ms = std::min(reconnect_base_ms, policy.cap_ms);
+    if (is_reconnect && app.count("--attempts") == 0) policy.attempts = most_attempts;
     if (policy.cap_ms < policy.base_ms) {
         fmt::print(stderr, "herd: --cap {}: expected {} ms or more, as --base has\n", policy.cap_ms,
                    policy.base_ms);
         return bad_input;
     }
-    const auto warn_if_given = [&](const char* option) {
-        if (app.count(option) != 0)
-            fmt::print(stderr, "herd: warning: {} has no effect with --policy {}\n", option,
-                       policy.backoff);
+    const auto warn_if_given = [&](std::initializer_list<const char*> ignored,
+                                   const std::string& cause) {
+        for (const char* option : ignored) {
+            if (app.count(option) != 0)
+                fmt::print(stderr, "herd: warning: {} has no effect with {}\n", option, cause);
+        }
     };
-    if (policy.backoff == "at-once") warn_if_given("--base");
-    if (policy.backoff == "at-once" || policy.backoff == "constant") warn_if_given("--cap");
+    const std::string named_policy = "--policy " + policy.backoff;
+    if (policy.backoff == "at-once") warn_if_given({"--base"}, named_policy);
+    if (policy.backoff == "at-once" || policy.backoff == "constant")
+        warn_if_given({"--cap"}, named_policy);
+    if (policy.backoff != "proportional") warn_if_given({"--jitter"}, named_policy);
     options.stands_still = std::chrono::seconds(outage);
 
-    const auto policies =
-        named->count() != 0 ? std::vector<examples::herd_policy>{policy} : usual_policies();
-    std::vector<examples::herd_run> runs;
-    for (const auto& p : policies) {
-        if (options.clients > 2000)
-            fmt::print(stderr, "\r{}/{} policies", runs.size(), policies.size());
-        runs.push_back(play_herd(options, p));
+    const bool is_comparison = named->count() == 0;
+    if (prints_delays) {
+        warn_if_given({"--budget", "--gate", "--hedges", "--outage", "--svg"}, "--delays");
+        fmt::print("{}", herd::draw_delays(options, policy));
+    } else if (is_reconnect) {
+        warn_if_given({"--budget", "--gate", "--hedges"}, "--scene reconnect");
+        policy.budget = "none";
+        policy.gate = "none";
+        policy.hedges = false;
+        const auto runs =
+            play_each(options, is_comparison ? each_jitter(policy) : std::vector{policy},
+                      herd::play_reconnect);
+        fmt::print("{}", herd::draw_reconnect(options, runs));
+        if (!svg.empty()) examples::write_file(svg, herd::reconnect_svg(options, runs));
+    } else {
+        const auto runs = play_each(options, is_comparison ? usual_policies() : std::vector{policy},
+                                    examples::play_herd);
+        fmt::print("{}", draw_herd(options, runs));
+        if (is_comparison)
+            fmt::print(
+                "   These clients are never in step, so jitter gains nothing. To see its gain: "
+                "herd --scene reconnect\n");
+        if (!svg.empty()) examples::write_file(svg, herd_svg(options, runs));
     }
-    if (options.clients > 2000) fmt::print(stderr, "\r{:20}\r", "");
-    fmt::print("{}", draw_herd(options, runs));
-    if (!svg.empty()) examples::write_file(svg, herd_svg(options, runs));
     return 0;
 }
 
