@@ -192,8 +192,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set(one_file -fwhole-program)
 endif()
 get_directory_property(link_options LINK_OPTIONS)
+# Asio 1.22 does not detect the coroutines of clang, and another program of the unit may include it first.
 set(snippet_options --compiler ${CMAKE_CXX_COMPILER} --link sodium --link sqlite3 --link cpp-httplib --link ssl --link crypto
-                    --link zookeeper_mt -- ${flags} ${warnings} -Werror ${one_file} ${link_options}
+                    --link zookeeper_mt -- ${flags} ${warnings} -Werror -DASIO_HAS_CO_AWAIT ${one_file} ${link_options}
 )
 coterie_add_check(snippets ${Python3_EXECUTABLE} ${tools}/snippets.py ${snippet_options})
 coterie_add_check(snippets.cxx20 ${Python3_EXECUTABLE} ${tools}/snippets.py ${snippet_options} -std=c++20)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSL-1.0
-// A gRPC call with backoff, a deadline and a budget, which survives a restart of its
+// A gRPC read and a write, each with a time limit, which survive a restart of their
 // server. Link coterie::grpc and the code of greeter.proto. docs/retry.md has the rest.
 #include <chrono>
 #include <cstdio>
@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
@@ -27,7 +28,7 @@ using namespace coterie;
 using greeter::Greeter;
 using greeter::Text;
 
-// A greeting may be sent twice. Without is_idempotent, UNAVAILABLE would end the call.
+// A read may be sent twice. Without is_idempotent, UNAVAILABLE would end the call.
 constexpr retry::retry_policy<> patient{
     .backoff = {.cap = std::chrono::seconds(2)},
     .max_attempts = retry::unlimited_attempts,
@@ -46,6 +47,24 @@ bool greet(Greeter::Stub& stub, retry::ratio_budget& budget, const char* name) {
                               return stub.Greet(&context, request, &response);
                           }),
                           adapt::retry_options{.budget = budget});
+
+    std::puts(status.ok() ? response.text().c_str() : status.error_message().c_str());
+    return status.ok();
+}
+
+// A write must not be sent twice, so it waits for the server and is not retried.
+// Only total_time ends that wait.
+bool greet_once(Greeter::Stub& stub, const char* name) {
+    Text request;
+    request.set_text(name);
+    Text response;
+
+    const auto rpc = [&](grpc::ClientContext& context) {
+        context.set_wait_for_ready(true);
+        return stub.Greet(&context, request, &response);
+    };
+    const grpc::Status status = adapt::with_retry(
+        {.total_time = std::chrono::seconds(30)}, adapt::grpc_call(rpc));
 
     std::puts(status.ok() ? response.text().c_str() : status.error_message().c_str());
     return status.ok();
@@ -88,13 +107,18 @@ int main() {
         return 1;
     }
 
-    std::puts("the server is down for a second");
-    first.reset();
-    const auto second = std::async(std::launch::async, [&] {
-        std::this_thread::sleep_for(std::chrono::seconds(1));
-        return std::make_unique<server>(address);
-    });
-    const bool has_survived = greet(stub, budget, "again");
-    second.wait();
-    return has_survived ? 0 : 1;
+    const auto restart = [&address](std::unique_ptr<server> running) {
+        std::puts("the server is down for a second");
+        running.reset();
+        return std::async(std::launch::async, [&address] {
+            std::this_thread::sleep_for(std::chrono::seconds(1));
+            return std::make_unique<server>(address);
+        });
+    };
+    auto second = restart(std::move(first));
+    if (!greet(stub, budget, "again")) {
+        return 1;
+    }
+    const auto third = restart(second.get());
+    return greet_once(stub, "once") ? 0 : 1;
 }

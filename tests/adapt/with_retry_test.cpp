@@ -3,6 +3,10 @@
 // retry_forms_test.cpp checks what gates, budgets and observers see of this form.
 
 #include <chrono>
+#include <cstdint>
+#include <functional>
+#include <future>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -11,12 +15,17 @@
 #include <vector>
 
 #include <coterie/adapt/retry_on.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
+#include <coterie/core/sleeper.hpp>
 #include <coterie/core/test_environment.hpp>
+#include <coterie/retry/classify.hpp>
 #include <coterie/retry/token_bucket.hpp>
 
 #include "adapt/queue_status.hpp"
+#include "adapt/upload_code.hpp"
 #include "support/catch.hpp"
+#include "support/first_policy.hpp"
 
 using namespace coterie;
 using retry::error_class;
@@ -116,6 +125,72 @@ TEST_CASE("a call without an attempt never looks like a success") {
     CHECK(adapt::with_retry(
               env, {}, [] { return expected<int, std::error_code>(); }, late)
               .error() == std::errc::timed_out);
+}
+
+// The first half pins a documented limit: the library cannot know which value of a foreign type is the success.
+TEST_CASE(
+    "a call without an attempt returns the error 0 of a C library, unless its traits have "
+    "refused") {
+    const test_environment env(1);
+    const adapt::retry_options<> late{.until = retry::deadline(env.now())};
+    const auto plain = []() -> expected<void, int> { return coterie::unexpected(7); };
+    CHECK(adapt::with_retry(env, {}, plain, error_class::transient, late).error() == 0);
+
+    const auto adapted = [] { return test::upload_no_connection; };
+    CHECK(adapt::with_retry(env, {}, adapted, late) == test::upload_no_connection);
+    const auto wrapped = [&]() -> expected<void, test::upload_code> {
+        return coterie::unexpected(adapted());
+    };
+    CHECK(adapt::with_retry(env, {}, wrapped, late).error() == test::upload_no_connection);
+}
+
+TEST_CASE("the first policy of a page outlasts a restart of five seconds") {
+    for (const char* page : test::pages_with_a_first_policy) {
+        INFO(page);
+        const retry::retry_policy<> policy = test::first_policy_of(page);
+        // The libraries' tests have real servers. These are the failures that their clients report.
+        const retry::failure down = GENERATE(
+            retry::failure(
+                retry::classify_error_code(std::make_error_code(std::errc::connection_refused))),
+            retry::failure(
+                retry::classify_error_code(std::make_error_code(std::errc::connection_reset))),
+            retry::classify_grpc_code(14), retry::classify_http_status(503, "", {}));
+        int successes = 0;
+        for (std::uint64_t seed = 0; seed < 1000; ++seed) {
+            const test_environment env(seed);
+            const auto get = [&]() -> expected<void, retry::failure> {
+                if (env.elapsed() < test::restart_time) return coterie::unexpected(down);
+                return {};
+            };
+            if (adapt::with_retry(env, policy, get, std::identity())) ++successes;
+        }
+        CHECK(successes >= 990);
+    }
+}
+
+TEST_CASE("the timeout of an attempt is never zero, is never early, and fits an int") {
+    using std::chrono::milliseconds;
+    using std::chrono::nanoseconds;
+    const auto timeout = [](nanoseconds remaining) {
+        return retry::attempt{1, {}, remaining}.timeout();
+    };
+    CHECK(timeout(nanoseconds(0)) == milliseconds(1));
+    CHECK(timeout(nanoseconds(999'999)) == milliseconds(1));
+    CHECK(timeout(nanoseconds(1'000'001)) == milliseconds(2));
+    CHECK(timeout(std::chrono::seconds(3)) == milliseconds(3000));
+    CHECK(timeout(no_limit) == std::chrono::days(24));
+    CHECK(timeout(no_limit).count() <= std::numeric_limits<std::int32_t>::max());
+}
+
+TEST_CASE("a future waits for the timeout of an attempt without a limit") {
+    const auto wait = [](retry::attempt a) {
+        const auto slow = std::async(std::launch::async, [] {
+            blocking_sleeper().sleep_for(std::chrono::milliseconds(20));
+        });
+        return slow.wait_for(a.timeout()) == std::future_status::ready ? std::errc()
+                                                                       : std::errc::timed_out;
+    };
+    CHECK(adapt::with_retry({}, wait) == std::errc());
 }
 
 TEST_CASE("a gate that refuses a retry leaves the last result, and adds no attempt") {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +19,7 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <grpcpp/server_context.h>
+#include <grpcpp/support/channel_arguments.h>
 #include <grpcpp/support/status.h>
 
 #include <coterie/adapt/grpc.hpp>
@@ -26,26 +28,34 @@
 #include "greeter.grpc.pb.h"
 #include "greeter.pb.h"
 #include "support/catch.hpp"
+#include "support/first_policy.hpp"
+#include "support/ports.hpp"
 
 using namespace coterie;
 using retry::stop_reason;
 
 namespace {
 
+/// Returns a client with a connection of its own, as another process has.
+std::unique_ptr<greeter::Greeter::Stub> new_stub(int port) {
+    grpc::ChannelArguments arguments;
+    arguments.SetInt("grpc.use_local_subchannel_pool", 1);
+    return greeter::Greeter::NewStub(grpc::CreateCustomChannel(
+        "ipv4:127.0.0.1:" + std::to_string(port), grpc::InsecureChannelCredentials(), arguments));
+}
+
 /// A server whose handler the test gives, and a client of it.
 struct scripted_greeter : greeter::Greeter::Service {
     using handler = std::function<grpc::Status(grpc::ServerContext&, greeter::Text&)>;
 
-    explicit scripted_greeter(handler given) : respond(std::move(given)) {
-        int port = 0;
+    explicit scripted_greeter(handler given, int port = 0) : respond(std::move(given)) {
         grpc::ServerBuilder builder;
-        builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+        builder.AddListeningPort("127.0.0.1:" + std::to_string(port),
+                                 grpc::InsecureServerCredentials(), &port);
         builder.RegisterService(this);
         server = builder.BuildAndStart();
         REQUIRE(port != 0);
-        const std::string address = "ipv4:127.0.0.1:" + std::to_string(port);
-        stub = greeter::Greeter::NewStub(
-            grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
+        stub = new_stub(port);
     }
 
     grpc::Status Greet(grpc::ServerContext* context, const greeter::Text*,
@@ -191,4 +201,40 @@ TEST_CASE("a plain function may return a grpc::Status") {
     };
     CHECK(adapt::with_retry(test_environment(1), {.is_idempotent = true}, third).ok());
     CHECK_FALSE(adapt::with_retry(test_environment(1), {}, third).ok());
+}
+
+TEST_CASE("the first policy of a page outlasts the restart of a gRPC server") {
+    const retry::retry_policy<> policy =
+        test::first_policy_of(GENERATE(from_range(test::pages_with_a_first_policy)));
+    const int port = test::reserve_port();
+    const int successes = test::successes_after_restart(
+        [&](const auto& env) {
+            const auto stub = new_stub(port);
+            greeter::Text response;
+            const auto rpc = [&](grpc::ClientContext& context) {
+                return stub->Greet(&context, {}, &response);
+            };
+            return adapt::with_retry(env, policy, adapt::grpc_call(rpc)).ok();
+        },
+        [&] { return std::make_unique<scripted_greeter>(failing(grpc::OK), port); });
+    CHECK(successes >= 99);
+}
+
+TEST_CASE("a write that waits for its server ends at the total time, or runs once") {
+    const int port = test::reserve_port();
+    const auto write = [port](std::chrono::milliseconds total_time) {
+        const auto stub = new_stub(port);
+        greeter::Text response;
+        const auto rpc = [&](grpc::ClientContext& context) {
+            context.set_wait_for_ready(true);
+            return stub->Greet(&context, {}, &response);
+        };
+        return adapt::with_retry({.total_time = total_time}, adapt::grpc_call(rpc)).error_code();
+    };
+    auto patient = std::async(std::launch::async, write, std::chrono::minutes(10));
+    CHECK(write(std::chrono::milliseconds(300)) == grpc::DEADLINE_EXCEEDED);
+
+    const scripted_greeter s(failing(grpc::OK), port);
+    CHECK(patient.get() == grpc::OK);
+    CHECK(s.requests == 1);
 }

@@ -4,6 +4,9 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -14,6 +17,8 @@
 #include <coterie/core/test_environment.hpp>
 
 #include "support/catch.hpp"
+#include "support/first_policy.hpp"
+#include "support/ports.hpp"
 
 using namespace coterie;
 using retry::stop_reason;
@@ -22,7 +27,8 @@ namespace {
 
 /// A server whose handler the test gives, and a client of it.
 struct scripted_site {
-    explicit scripted_site(httplib::Server::Handler respond) {
+    explicit scripted_site(httplib::Server::Handler respond, int given_port = 0)
+        : port(bind(given_port)) {
         const auto counted = [this, respond = std::move(respond)](const auto& in, auto& out) {
             ++requests;
             respond(in, out);
@@ -46,8 +52,13 @@ struct scripted_site {
                                  {.report = &report});
     }
 
+    int bind(int given_port) {
+        if (given_port == 0) return server.bind_to_any_port("127.0.0.1");
+        return server.bind_to_port("127.0.0.1", given_port) ? given_port : -1;
+    }
+
     httplib::Server server;
-    int port = server.bind_to_any_port("127.0.0.1");
+    int port;
     httplib::Client client{"127.0.0.1", port};
     std::atomic<int> requests = 0;
     test_environment env{1};
@@ -59,6 +70,35 @@ httplib::Server::Handler responding(int status, const char* retry_after = nullpt
     return [=](const httplib::Request&, httplib::Response& out) {
         out.status = status;
         if (retry_after != nullptr) out.set_header("Retry-After", retry_after);
+    };
+}
+
+constexpr std::chrono::milliseconds drip_time(10);
+/// A body of so many drips takes a minute, so a call that gets all of it has ignored its limit.
+constexpr std::size_t drips = 6000;
+
+enum class framing : std::uint8_t {
+    length,
+    chunks,
+    end_of_connection
+};
+
+/// Responds with one byte in each `drip_time`, and counts them.
+httplib::Server::Handler dripping(framing how, std::atomic<std::size_t>& sent) {
+    const auto drip = [&sent](std::size_t offset, httplib::DataSink& sink) {
+        std::this_thread::sleep_for(drip_time);
+        ++sent;
+        if (offset < drips) return sink.write("x", 1);
+        sink.done();
+        return true;
+    };
+    return [=](const httplib::Request&, httplib::Response& out) {
+        if (how == framing::chunks) return out.set_chunked_content_provider("text/plain", drip);
+        if (how == framing::end_of_connection) return out.set_content_provider("text/plain", drip);
+        out.set_content_provider(drips, "text/plain",
+                                 [=](std::size_t offset, std::size_t, httplib::DataSink& sink) {
+                                     return drip(offset, sink);
+                                 });
     };
 }
 
@@ -161,4 +201,107 @@ TEST_CASE("the total time ends a request that hangs, and does not limit the next
     CHECK(s.client.Get("/"));
     CHECK(s.call("POST", {.total_time = std::chrono::hours(1'000'000)}));
     CHECK_FALSE(s.call("GET", {.total_time = std::chrono::seconds(0)}));
+}
+
+TEST_CASE("the total time ends a slow body, and no part of it counts as a response") {
+    const framing how = GENERATE(framing::length, framing::chunks, framing::end_of_connection);
+    std::atomic<std::size_t> sent = 0;
+    scripted_site s(dripping(how, sent));
+    const char* const method = GENERATE("GET", "POST");
+    const auto result =
+        adapt::with_retry({.total_time = 20 * drip_time}, adapt::http_call(s.client, method, "/"),
+                          {.report = &s.report});
+    CHECK_FALSE(result);
+    CHECK(sent < drips);
+    CHECK(s.report.attempts == 1);
+    CHECK(s.report.may_be_done);
+}
+
+TEST_CASE("the time of an attempt ends a slow body behind a redirect, and the call goes on") {
+    std::atomic<std::size_t> sent = 0;
+    scripted_site target(dripping(framing::length, sent));
+    scripted_site s([&](const httplib::Request&, httplib::Response& out) {
+        out.set_redirect("http://127.0.0.1:" + std::to_string(target.port) + "/file");
+    });
+    s.client.set_follow_location(true);
+    // The newest version rounds the connection timeout of a redirect down to seconds.
+    CHECK_FALSE(s.call("GET", {.max_attempts = 2, .attempt_timeout = std::chrono::seconds(1)}));
+    CHECK(sent < drips);
+    CHECK(s.report.attempts == 2);
+}
+
+TEST_CASE("the total time ends a slow upload") {
+    std::atomic<std::size_t> received = 0;
+    std::atomic<bool> has_ended = false;
+    const std::string body(64 << 20, 'x');
+    scripted_site s(responding(200));
+    s.server.Patch(
+        "/", [&](const httplib::Request&, httplib::Response&, const httplib::ContentReader& read) {
+            read([&](const char*, std::size_t size) {
+                received += size;
+                std::this_thread::sleep_for(std::chrono::microseconds(100));
+                return !has_ended;
+            });
+        });
+    adapt::http_call upload(s.client, "PATCH", "/", {}, body);
+    CHECK_FALSE(adapt::with_retry({.total_time = std::chrono::milliseconds(300)}, upload));
+    has_ended = true;
+    s.stop();
+    CHECK(received < body.size() / 2);
+}
+
+#ifdef CPPHTTPLIB_CLIENT_MAX_TIMEOUT_MSECOND
+TEST_CASE("a call without a time limit obeys the client's own maximum") {
+    std::atomic<std::size_t> sent = 0;
+    scripted_site s(dripping(framing::length, sent));
+    s.client.set_max_timeout(20 * drip_time);
+    CHECK_FALSE(s.call("POST"));
+    CHECK(sent < drips);
+}
+#endif
+
+TEST_CASE("a 409 is ambiguous only for a request with an Idempotency-Key") {
+    scripted_site s([&s](const httplib::Request& in, httplib::Response& out) {
+        responding(s.requests < 3 ? 409 : 201)(in, out);
+    });
+    const httplib::Headers key{{"idempotency-key", "order-17"}};
+    const auto status_of = [&](const retry::retry_policy<>& policy, auto operation) {
+        s.requests = 0;
+        return adapt::with_retry(s.env, policy, operation, {.report = &s.report})->status;
+    };
+    const adapt::http_call pay(s.client, "POST", "/", key, "25 EUR");
+    CHECK(status_of({.is_idempotent = true}, pay) == 201);
+    CHECK(status_of({.is_idempotent = true},
+                    [&] { return s.client.Post("/", key, "25 EUR", "text/plain"); }) == 201);
+    CHECK(status_of({}, pay) == 409);
+    CHECK(s.report.may_be_done);
+
+    const adapt::http_call plain(s.client, "POST", "/", {}, "25 EUR");
+    CHECK(status_of({.is_idempotent = true}, plain) == 409);
+    CHECK_FALSE(s.report.may_be_done);
+    s.client.set_default_headers(key);
+    CHECK(status_of({.is_idempotent = true}, plain) == 201);
+}
+
+TEST_CASE("one class for all errors does not hide that a request may be done") {
+    scripted_site s(responding(504));
+    adapt::http_call post(s.client, "POST", "/");
+    CHECK(adapt::with_retry(s.env, {}, post, retry::error_class::transient, {.report = &s.report})
+              ->status == 504);
+    CHECK(s.report.attempts == 4);
+    CHECK(s.report.may_be_done);
+}
+
+TEST_CASE("the first policy of a page outlasts the restart of an HTTP server") {
+    const retry::retry_policy<> policy =
+        test::first_policy_of(GENERATE(from_range(test::pages_with_a_first_policy)));
+    const int port = test::reserve_port();
+    const int successes = test::successes_after_restart(
+        [&](const auto& env) {
+            httplib::Client client("127.0.0.1", port);
+            return static_cast<bool>(
+                adapt::with_retry(env, policy, adapt::http_call(client, "GET", "/")));
+        },
+        [&] { return std::make_unique<scripted_site>(responding(200), port); });
+    CHECK(successes >= 99);
 }

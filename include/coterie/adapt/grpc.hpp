@@ -7,8 +7,9 @@
 //       return stub->Greet(&context, request, &response);
 //   }));
 //
-// A call that is not idempotent needs `context.set_wait_for_ready(true)`, since gRPC does not tell whether a request was
-// sent. grpc_call takes CANCELLED as `ambiguous`, because a server that shuts down cancels calls. If you cancel a context
+// gRPC does not tell whether a request was sent, so a call that is not idempotent is not retried while its server is down.
+// Let it wait with `context.set_wait_for_ready(true)`, and give its policy a `total_time`, which alone ends that wait.
+// grpc_call takes CANCELLED as `ambiguous`, because a server that shuts down cancels calls. If you cancel a context
 // yourself, first stop the call's stop_token_sleeper.
 
 #include <chrono>
