@@ -28448,7 +28448,7 @@ struct attempt {
 
     [[nodiscard]] constexpr std::chrono::milliseconds timeout() const noexcept {
         constexpr std::chrono::milliseconds shortest(1);
-        constexpr std::chrono::milliseconds longest = std::chrono::days(24);
+        constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 24);
         if (remaining <= shortest) return shortest;
         if (remaining >= longest) return longest;
 
@@ -32810,16 +32810,20 @@ namespace coterie::inline COTERIE_DETAIL_ABI::detail {
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
 template <class E>
+concept has_classified_code =
+    retry::detail::classified<std::remove_cvref_t<decltype(std::declval<const E&>().code())>>;
+
+template <class E>
 std::optional<retry::error_class> class_by_code([[maybe_unused]] const E& error) {
     if constexpr (retry::detail::classified<E>) {
         return retry::failure(retry::result_traits<E>::classify(error)).what;
-    } else if constexpr (requires { retry::classify_error_code(error.code()); }) {
-        return retry::classify_error_code(error.code());
+    } else if constexpr (has_classified_code<E>) {
+        return detail::class_by_code(error.code());
 #ifdef __cpp_rtti
     } else if constexpr (std::is_polymorphic_v<E>) {
 
         const auto* const thrown = dynamic_cast<const std::system_error*>(&error);
-        if (thrown != nullptr) return retry::classify_error_code(thrown->code());
+        if (thrown != nullptr) return detail::class_by_code(thrown->code());
 #endif
     }
     return std::nullopt;

@@ -120,5 +120,7 @@ int main() {
         return 1;
     }
     const auto third = restart(second.get());
-    return greet_once(stub, "once") ? 0 : 1;
+    const bool has_survived = greet_once(stub, "once");
+    third.wait();
+    return has_survived ? 0 : 1;
 }

@@ -178,7 +178,7 @@ TEST_CASE("the timeout of an attempt is never zero, is never early, and fits an 
     CHECK(timeout(nanoseconds(999'999)) == milliseconds(1));
     CHECK(timeout(nanoseconds(1'000'001)) == milliseconds(2));
     CHECK(timeout(std::chrono::seconds(3)) == milliseconds(3000));
-    CHECK(timeout(no_limit) == std::chrono::days(24));
+    CHECK(timeout(no_limit) == std::chrono::hours(24 * 24));
     CHECK(timeout(no_limit).count() <= std::numeric_limits<std::int32_t>::max());
 }
 

@@ -37,7 +37,7 @@ struct attempt {
     /// So it is never 0, which libcurl takes for no timeout. It fits the `int` of poll(), and cannot overflow a clock.
     [[nodiscard]] constexpr std::chrono::milliseconds timeout() const noexcept {
         constexpr std::chrono::milliseconds shortest(1);
-        constexpr std::chrono::milliseconds longest = std::chrono::days(24);
+        constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 24);
         if (remaining <= shortest) return shortest;
         if (remaining >= longest) return longest;
         // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has ceil

@@ -13,24 +13,27 @@
 #include <coterie/core/detail/start_number.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/retry/attempt.hpp>
-#include <coterie/retry/classify.hpp>
 #include <coterie/retry/error.hpp>
 #include <coterie/retry/result_traits.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
+
+template <class E>
+concept has_classified_code =
+    retry::detail::classified<std::remove_cvref_t<decltype(std::declval<const E&>().code())>>;
 
 /// Returns the class of an error by its traits, or that of an exception by its code. It is empty if there is neither.
 template <class E>
 std::optional<retry::error_class> class_by_code([[maybe_unused]] const E& error) {
     if constexpr (retry::detail::classified<E>) {
         return retry::failure(retry::result_traits<E>::classify(error)).what;
-    } else if constexpr (requires { retry::classify_error_code(error.code()); }) {
-        return retry::classify_error_code(error.code());
+    } else if constexpr (has_classified_code<E>) {
+        return detail::class_by_code(error.code());
 #ifdef __cpp_rtti
     } else if constexpr (std::is_polymorphic_v<E>) {
         // The program may have listed a base class, such as std::exception.
         const auto* const thrown = dynamic_cast<const std::system_error*>(&error);
-        if (thrown != nullptr) return retry::classify_error_code(thrown->code());
+        if (thrown != nullptr) return detail::class_by_code(thrown->code());
 #endif
     }
     return std::nullopt;
