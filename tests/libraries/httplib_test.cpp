@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
@@ -19,6 +20,10 @@
 #include "support/catch.hpp"
 #include "support/first_policy.hpp"
 #include "support/ports.hpp"
+
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+#include "adapt/certificate_authority.hpp"
+#endif
 
 using namespace coterie;
 using retry::stop_reason;
@@ -249,6 +254,37 @@ TEST_CASE("the total time ends a slow upload") {
     s.stop();
     CHECK(received < body.size() / 2);
 }
+
+#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
+// A connection keeps the socket timeouts that it was opened with, and the end of TLS waits for the peer.
+TEST_CASE("the total time ends a POST to a silent server on a reused TLS connection") {
+    test::certificate_authority authority("root");
+    const auto files = authority.issue({.name = "server"});
+    httplib::SSLServer server(files.certificate.c_str(), files.key.c_str());
+    std::promise<void> returned;
+    std::atomic<int> requests = 0;
+    std::atomic<bool> has_given_up = false;
+    server.Get("/", responding(200));
+    server.Post("/", [&, done = returned.get_future().share()](const auto&, auto&) {
+        ++requests;
+        has_given_up = done.wait_for(std::chrono::minutes(1)) == std::future_status::timeout;
+    });
+    httplib::SSLClient client("127.0.0.1", server.bind_to_any_port("127.0.0.1"));
+    std::jthread listener([&] { server.listen_after_bind(); });
+    client.set_ca_cert_path(files.authorities);
+    client.set_keep_alive(true);
+    client.set_read_timeout(std::chrono::hours(1));
+    CHECK(client.Get("/"));
+
+    CHECK_FALSE(adapt::with_retry({.total_time = std::chrono::milliseconds(300)},
+                                  adapt::http_call(client, "POST", "/")));
+    CHECK_FALSE(has_given_up);
+    returned.set_value();
+    server.stop();
+    listener.join();
+    CHECK(requests == 1);
+}
+#endif
 
 #ifdef CPPHTTPLIB_CLIENT_MAX_TIMEOUT_MSECOND
 TEST_CASE("a call without a time limit obeys the client's own maximum") {

@@ -3,7 +3,6 @@
 
 // Limits the whole time of one request of cpp-httplib, whose own timeouts each limit a single read or write.
 
-#include <atomic>
 #include <chrono>
 #include <future>
 #include <optional>
@@ -18,39 +17,26 @@
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
-/// Returns whether the client sends a request again if it finds the connection closed just after the write.
+/// Whether stop() can make a client send its request twice.
 ///
-/// cpp-httplib does so for TLS since 0.13, whatever the method.
-template <class Client, class Error = httplib::Error>
-bool may_resend([[maybe_unused]] const Client& client) {
-#ifdef CPPHTTPLIB_OPENSSL_SUPPORT
-    if constexpr (requires { Error::SSLPeerCouldBeClosed_; }) {
-        if constexpr (requires { client.ssl_context(); }) return client.ssl_context() != nullptr;
-        return true;
-    }
+/// cpp-httplib sends a request again if the peer seems to have closed its TLS connection just after the write. With
+/// OpenSSL that takes the peer's close_notify. The other libraries also take a local shutdown for it.
+#if defined(CPPHTTPLIB_MBEDTLS_SUPPORT) || defined(CPPHTTPLIB_WOLFSSL_SUPPORT)
+inline constexpr bool stop_may_resend = true;
+#else
+inline constexpr bool stop_may_resend = false;
 #endif
-    return false;
-}
 
 /// Stops the request of a client at a given time, from a thread of its own.
-///
-/// If a stop could make the client repeat a request that is not idempotent, it waits until the response has begun.
 class http_watchdog {
 public:
     template <class Client>
-    http_watchdog(Client& client, httplib::Request& request, bool is_idempotent,
-                  std::chrono::steady_clock::time_point end)
-        : may_stop_(is_idempotent || !detail::may_resend(client)) {
-        request.response_handler = [this](const httplib::Response& response) {
-            // The library responds to these two by sending the request with credentials.
-            if (response.status != 401 && response.status != 407) may_stop_ = true;
-            return true;
-        };
-        thread_ = std::async(std::launch::async, [this, &client, end, done = done_.get_future()] {
+    http_watchdog(Client& client, std::chrono::steady_clock::time_point end) {
+        thread_ = std::async(std::launch::async, [&client, end, done = done_.get_future()] {
             // A stop misses a request that has no connection at that moment, so it is repeated.
             auto next = end;
             while (done.wait_until(next) == std::future_status::timeout) {
-                if (may_stop_) client.stop();
+                client.stop();
                 next = std::chrono::steady_clock::now() + std::chrono::milliseconds(10);
             }
         });
@@ -66,7 +52,6 @@ private:
 #ifndef _WIN32
     without_broken_pipe guard_;  // The library may still write to the socket that was shut down.
 #endif
-    std::atomic<bool> may_stop_;
     std::promise<void> done_;
     std::future<void> thread_;
 };
@@ -80,23 +65,28 @@ public:
     http_time_limit(Client& client, Request& request, [[maybe_unused]] bool is_idempotent,
                     std::chrono::milliseconds timeout)
         : client_(&client), end_(std::chrono::steady_clock::now() + timeout) {
-        // These hooks also run after a redirect to another host, which uses a client of its own.
+        if constexpr (requires { client.stop(); }) {
+            if (is_idempotent || !stop_may_resend) watchdog_.emplace(client, end_);
+        }
+
+        // The watchdog must come first. After a timeout of its own, the library waits for the silent peer to end TLS,
+        // and stop() cannot interrupt that wait.
+        const auto after_watchdog = timeout + std::chrono::milliseconds(250);
+        client.set_connection_timeout(timeout);
+        client.set_read_timeout(after_watchdog);
+        client.set_write_timeout(after_watchdog);
+#ifdef CPPHTTPLIB_CLIENT_MAX_TIMEOUT_MSECOND
+        client.set_max_timeout(after_watchdog);
+#endif
+
+        // A redirect to another host uses a client of its own, which only these hooks and the timeouts reach.
         const auto has_time = [this](auto /*bytes*/, auto /*total*/) { return !has_passed(); };
-        if constexpr (requires { request.upload_progress; }) {
+        if constexpr (requires { request.progress; }) {
+            request.progress = has_time;
+        } else {
             request.upload_progress = has_time;
             request.download_progress = has_time;
-        } else {
-            // Before 0.23, nothing else ends a slow upload. Before 0.19, the same holds for a slow response.
-            request.progress = has_time;
-            if constexpr (requires { client.stop(); })
-                watchdog_.emplace(client, request, is_idempotent, end_);
         }
-        client.set_connection_timeout(timeout);
-        client.set_read_timeout(timeout);
-        client.set_write_timeout(timeout);
-#ifdef CPPHTTPLIB_CLIENT_MAX_TIMEOUT_MSECOND
-        client.set_max_timeout(timeout);
-#endif
     }
     http_time_limit(const http_time_limit&) = delete;
     http_time_limit& operator=(const http_time_limit&) = delete;
