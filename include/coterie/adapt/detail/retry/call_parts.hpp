@@ -5,7 +5,7 @@
 
 #include <cstdint>
 #include <optional>
-#include <system_error>
+#include <system_error>  // IWYU pragma: keep
 #include <type_traits>
 #include <utility>
 
