@@ -235,6 +235,12 @@ net::awaitable<bool> call_for_value(stage& here, calls::policy_type p, Options o
 
 namespace scripts = test::scripts;
 
+/// Suspends as a request does. Boost 1.81's co_spawn throws if a coroutine is cancelled before it has ever suspended.
+net::awaitable<void> suspend() {
+    net::steady_timer timer(co_await net::this_coro::executor, hours(0));
+    co_await timer.async_wait(net::use_awaitable);
+}
+
 /// Plays the random scripts with `call(player, operation, options)`, which returns a coroutine.
 ///
 /// A backoff in a test_environment does not suspend, so no cancellation can arrive in it. The scenarios cover that.
@@ -297,6 +303,7 @@ TEST_CASE("Asio's form with exceptions follows the manual") {
 TEST_CASE("async_retry follows the model on random scripts") {
     const auto respond_to = [](scripts::player& played,
                                retry::attempt a) -> net::awaitable<scripts::response> {
+        co_await suspend();
         co_return played.respond(a);
     };
     check_asio_scripts(
@@ -310,8 +317,8 @@ TEST_CASE("async_retry follows the model on random scripts") {
 
 TEST_CASE("async_retry_on by the error code follows the model on random scripts") {
     const auto respond_to = [](scripts::player& played, retry::attempt a) -> net::awaitable<void> {
+        co_await suspend();
         played.respond_or_throw(a);
-        co_return;
     };
     check_asio_scripts(respond_to, [](scripts::player& played, auto operation, auto options) {
         return adapt::async_retry_on<std::system_error>(played.env, played.policy, operation,
