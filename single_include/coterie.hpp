@@ -32832,12 +32832,15 @@ std::optional<retry::error_class> class_by_code([[maybe_unused]] const E& error)
 template <class Classify>
 concept one_class = std::is_same_v<std::remove_const_t<Classify>, retry::error_class>;
 
+inline retry::detail::attempt_failure failure_of_one_class(
+    retry::error_class given, std::optional<retry::error_class> own) noexcept {
+    return {given, own && retry::detail::has_unknown_outcome(*own)};
+}
+
 template <class Classify, class E>
 retry::detail::attempt_failure failure_of(Classify& classify, const E& error) {
     if constexpr (one_class<Classify>) {
-
-        const auto known = detail::class_by_code(error);
-        return {classify, known && retry::detail::has_unknown_outcome(*known)};
+        return detail::failure_of_one_class(classify, detail::class_by_code(error));
     } else {
         return retry::detail::to_attempt_failure(classify(error));
     }
@@ -32928,10 +32931,13 @@ retry::detail::attempt_failure chosen_failure(Classify& classify, Operation& ope
     retry::failure known;
     if constexpr (is_known) known = detail::known_failure(operation, error, wall);
     retry::detail::attempt_failure f{known};
-    if constexpr (is_given) f = detail::failure_of(classify, error);
+    if constexpr (is_known && one_class<Classify>) {
+        f = detail::failure_of_one_class(classify, known.what);
+    } else if constexpr (is_given) {
+        f = detail::failure_of(classify, error);
+    }
 
     if (!f.retry_after) f.retry_after = known.retry_after;
-    if (one_class<Classify> && retry::detail::has_unknown_outcome(known.what)) f.may_be_done = true;
     if constexpr (std::derived_from<Operation, protocol_call>) {
         if (operation.may_be_done()) f.what = retry::error_class::ambiguous;
     }

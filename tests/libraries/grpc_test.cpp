@@ -154,6 +154,20 @@ TEST_CASE("a retry waits for the pushback") {
     CHECK_FALSE(s.report.may_be_done);
 }
 
+TEST_CASE("with one class for all errors, a pushback still shows that nothing was done") {
+    const bool has_pushback = GENERATE(false, true);
+    scripted_greeter s(failing(grpc::UNAVAILABLE, has_pushback ? "1" : nullptr));
+    greeter::Text response;
+    const auto rpc = [&](grpc::ClientContext& context) {
+        return s.stub->Greet(&context, {}, &response);
+    };
+    CHECK_FALSE(adapt::with_retry(s.env, {}, adapt::grpc_call(rpc), retry::error_class::transient,
+                                  {.report = &s.report})
+                    .ok());
+    CHECK(s.requests == 4);
+    CHECK(s.report.may_be_done == !has_pushback);
+}
+
 TEST_CASE("a pushback applies to its own attempt alone") {
     scripted_greeter s([&s](grpc::ServerContext& context, greeter::Text& out) {
         return failing(grpc::UNAVAILABLE, s.requests == 1 ? "1" : nullptr)(context, out);

@@ -42,13 +42,17 @@ std::optional<retry::error_class> class_by_code([[maybe_unused]] const E& error)
 template <class Classify>
 concept one_class = std::is_same_v<std::remove_const_t<Classify>, retry::error_class>;
 
+/// One class for all errors says what to retry, and cannot know what became of an attempt. The error's own class does.
+inline retry::detail::attempt_failure failure_of_one_class(
+    retry::error_class given, std::optional<retry::error_class> own) noexcept {
+    return {given, own && retry::detail::has_unknown_outcome(*own)};
+}
+
 /// Returns the failure that an error is. `classify` is a function, or one error_class for all errors.
 template <class Classify, class E>
 retry::detail::attempt_failure failure_of(Classify& classify, const E& error) {
     if constexpr (one_class<Classify>) {
-        // One class for all errors says what to retry, and cannot know what became of this attempt.
-        const auto known = detail::class_by_code(error);
-        return {classify, known && retry::detail::has_unknown_outcome(*known)};
+        return detail::failure_of_one_class(classify, detail::class_by_code(error));
     } else {
         return retry::detail::to_attempt_failure(classify(error));
     }

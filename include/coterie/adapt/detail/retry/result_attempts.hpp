@@ -67,10 +67,13 @@ retry::detail::attempt_failure chosen_failure(Classify& classify, Operation& ope
     retry::failure known;
     if constexpr (is_known) known = detail::known_failure(operation, error, wall);
     retry::detail::attempt_failure f{known};
-    if constexpr (is_given) f = detail::failure_of(classify, error);
+    if constexpr (is_known && one_class<Classify>) {
+        f = detail::failure_of_one_class(classify, known.what);
+    } else if constexpr (is_given) {
+        f = detail::failure_of(classify, error);
+    }
     // The server's wish holds whatever class the program gives the error.
     if (!f.retry_after) f.retry_after = known.retry_after;
-    if (one_class<Classify> && retry::detail::has_unknown_outcome(known.what)) f.may_be_done = true;
     if constexpr (std::derived_from<Operation, protocol_call>) {
         if (operation.may_be_done()) f.what = retry::error_class::ambiguous;
     }
