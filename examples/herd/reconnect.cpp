@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <numeric>
 #include <queue>
 #include <span>
 #include <string>
@@ -86,12 +87,10 @@ reconnect_run play_reconnect(const examples::overload_options& options,
     run.name = policy.describe();
     run.attempts.resize(slice_of(watched));
     nanoseconds busy_until = options.stands_still;
-    std::uint64_t attempts = 0;
     unsigned connected = 0;
     while (!pending.empty() && pending.top().first < watched) {
         const auto [now, number] = pending.top();
         pending.pop();
-        ++attempts;
         ++run.attempts[slice_of(now)];
         ++clients[number].attempts;
 
@@ -104,7 +103,8 @@ reconnect_run play_reconnect(const examples::overload_options& options,
             back_off(number, now);
         }
     }
-    run.attempts_per_client = static_cast<double>(attempts) / options.clients;
+    run.attempts_per_client =
+        std::accumulate(run.attempts.begin(), run.attempts.end(), 0.0) / options.clients;
     if (connected == options.clients) run.all_connected_after = busy_until - options.stands_still;
     return run;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <iterator>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "common/herd.hpp"
+#include "common/load_picture.hpp"
 #include "common/overload.hpp"
 #include "tour/chapters.hpp"
 
@@ -40,12 +40,10 @@ std::vector<unsigned> requests_per_second(const examples::overload_options& outa
     return requests;
 }
 
-/// Returns one bar for each second. The height is rounded up, so that only a second without requests is blank.
+/// Returns one bar for each second.
 std::string sparkline(const std::vector<unsigned>& requests, unsigned peak) {
-    constexpr std::string_view bars[] = {" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
-    constexpr std::size_t full_height = std::size(bars) - 1;
     std::string line;
-    for (const unsigned count : requests) line += bars[(count * full_height + peak - 1) / peak];
+    for (const unsigned count : requests) line += examples::load_bar(count, peak);
     return line;
 }
 
