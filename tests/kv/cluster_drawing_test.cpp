@@ -64,6 +64,20 @@ TEST_CASE("the drawing of a raft cluster shows who leads, and how far each log i
           "--cluster\n");
 }
 
+TEST_CASE("a node that was restored from another backup does not speak for its cluster") {
+    const auto restored = [](const std::string& name, std::map<std::string, std::string> fields) {
+        fields.insert({{"engine", "raft"}, {"term", "9"}, {"voters", "x y z"}, {"last", "5"}});
+        return answering(name, std::move(fields));
+    };
+    const std::string text = kv::draw({restored("x", {{"role", "follower"}, {"leader", "y"}}),
+                                       restored("y", {{"role", "leader"}, {"leader", "y"}}),
+                                       restored("z", {{"role", "pre-candidate"},
+                                                      {"needs_all_voters", "1"},
+                                                      {"refused_leader", "y"}})});
+    CHECK(text.starts_with("engine raft, term 9: y leads\n"));
+    CHECK(text.contains("to keep them, stop the other nodes and see kv members force --help"));
+}
+
 TEST_CASE("the drawing of a raft cluster says that nobody leads") {
     const std::string text = kv::draw({answering("a", {{"engine", "raft"},
                                                        {"role", "pre-candidate"},

@@ -286,7 +286,7 @@ class LostDisks(kv_operate_test.OperatorTest):
         backup = shutil.copytree(site.folder, self.folder / "backup")
         await site.start("abc")
         for _ in range(2):  # A record holds the commit index of the one before.
-            await site.answers("c", "SET colour blue", "OK")
+            await site.answers("c", "SET shape round", "OK")
         await site.lose("ab")
         await site.stop("c")
         for name in "ab":
@@ -295,6 +295,15 @@ class LostDisks(kv_operate_test.OperatorTest):
         await site.answers("a", "SET colour green", "OK")
         await site.start("c")
         await site.shows("^c refuses its leader")
+
+        # The survivor of the majority has the higher term, and lacks the writes of c.
+        await site.stop("b")
+        await site.reports("c", "waits.log_reverted", "^[ab]$")
+        said = await site.members("force", "c", "--accept-data-loss", status=1)
+        self.assertRegex(said, "keys on c, and .* keys on a; stop the nodes whose data is to be lost")
+        await site.stop("a")
+        await site.members("force", "c", "--accept-data-loss")
+        await site.answers("c", "EXISTS colour shape", "^:2")
         self.assertNotIn("gets them again", await site.stop("c"))
 
     async def test_a_folder_that_went_back_in_time_is_named(self):

@@ -349,7 +349,7 @@ int change_members(const cluster_address& cluster, member_order order, const std
 std::string describe_cluster(const raft_view& view, const node_view& node) {
     name_list names;
     for (const node_view& other : view.nodes())
-        if (other.number("last") > 0 && !raft_view::are_of_two_clusters(node, other))
+        if (other.number("last") > 0 && !raft_view::have_two_histories(node, other))
             names.push_back(other.name);
     const std::string id = node.text("cluster_id");
     return fmt::format("{} with {} keys on {}",
@@ -363,12 +363,12 @@ std::string find_reason_not_to_force(const raft_view& view, const std::string& n
     const node_view* const node = view.find(name);
     if (node == nullptr || !node->silence.empty())
         return name + ": expected a node that runs; kv status shows which do";
-    // Terms order the logs of one cluster only. Which of two clusters has the right data, only the operator knows.
+    // Terms order the logs of one history only. Which of two histories is the right one, only the operator knows.
     for (const std::string& member : split_names(node->text("voters")))
         if (const node_view* const other = view.find(member);
-            other != nullptr && raft_view::are_of_two_clusters(*node, *other))
+            other != nullptr && raft_view::have_two_histories(*node, *other))
             return fmt::format(
-                "the members have the data of two clusters: {}, and {}; stop the nodes whose data "
+                "the members have different data: {}, and {}; stop the nodes whose data "
                 "is to be lost, and force one of the others",
                 describe_cluster(view, *node), describe_cluster(view, *other));
     const bool can_elect =
@@ -380,7 +380,7 @@ std::string find_reason_not_to_force(const raft_view& view, const std::string& n
     };
     for (const std::string& member : view.counted())
         if (const node_view* const other = view.find(member);
-            other != nullptr && !raft_view::are_of_two_clusters(*node, *other) &&
+            other != nullptr && !raft_view::have_two_histories(*node, *other) &&
             end_of_log(*other) > end_of_log(*node))
             return fmt::format("{0} has a later log than {1}; expected kv members force {0}",
                                member, name);

@@ -24,6 +24,9 @@ bool refuses(const node_view& node, const std::string& other) {
     return has_name(split_names(node.text("other_clusters")), other);
 }
 
+/// Returns whether a node has committed entries that the leader of its cluster lacks.
+bool refuses_leader(const node_view& node) { return !node.text("refused_leader").empty(); }
+
 /// A node of a new cluster awaits the other voters too, but has no entries.
 bool waits_after_restore(const node_view& node) {
     // Up to 0.4.0, a node says only which voters it awaits.
@@ -40,7 +43,7 @@ raft_view::raft_view(std::vector<node_view> nodes) : nodes_(std::move(nodes)) {
         if (n.silence.empty() && n.text("role") != "no member" && n.text("role") != "stopped")
             members.push_back(&n);
     // Of several clusters, the operator means one whose address was given, and then the one with a leader and with more
-    // nodes. In it, the highest term knows best.
+    // nodes. In it, the highest term knows best, unless that node refuses the leader.
     const auto rank = [&](const node_view* n) {
         const std::uint64_t id = n->number("cluster_id");
         bool is_given = false;
@@ -52,8 +55,9 @@ raft_view::raft_view(std::vector<node_view> nodes) : nodes_(std::move(nodes)) {
             is_led = is_led || other->text("role") == "leader";
             ++size;
         }
-        return std::tuple(is_given, is_led, id != 0 || waits_after_restore(*n), size, id != 0,
-                          n->number("term"), n->text("role") == "leader", n->number("last"));
+        return std::tuple(is_given, is_led, !refuses_leader(*n), id != 0 || waits_after_restore(*n),
+                          size, id != 0, n->number("term"), n->text("role") == "leader",
+                          n->number("last"));
     };
     if (!members.empty()) known_ = **std::ranges::max_element(members, {}, rank);
     // A node of the release ec43dc4 does not say whose vote counts.
@@ -80,8 +84,10 @@ name_list raft_view::awaited_after_restore() const {
     return awaited;
 }
 
-bool raft_view::are_of_two_clusters(const node_view& a, const node_view& b) {
+bool raft_view::have_two_histories(const node_view& a, const node_view& b) {
     if (a.number("last") == 0 || b.number("last") == 0) return false;
+    // A leader is refused when its side went back in time. The higher terms of that side then prove nothing.
+    if (refuses_leader(a) != refuses_leader(b)) return true;
     const std::uint64_t id = a.number("cluster_id");
     const std::uint64_t other_id = b.number("cluster_id");
     if (id != 0 && other_id != 0) return id != other_id;
@@ -158,10 +164,10 @@ std::string raft_view::find_obstacle_of_kv(const std::string& name) const {
     const node_view* const node = find(name);
     if (node == nullptr) return {};
     if (node->text("role") == "stopped") return describe_mistake(name);
-    if (!node->text("refused_leader").empty())
+    if (refuses_leader(*node))
         return name +
-               " refuses its leader, which lacks committed entries; if the others were restored on "
-               "purpose, " +
+               " refuses its leader, which lacks committed entries; to keep them, stop the other "
+               "nodes and see kv members force --help; to lose them, " +
                replace_folder(name);
     if (node->text("last") == "0" && node->text("state") != known_.text("state") &&
         known_.text("state") == "disk")

@@ -34,7 +34,7 @@ public:
     /// Returns whether a node has the data of another cluster.
     [[nodiscard]] bool is_foreign(const std::string& name) const;
     /// Returns whether the logs of two nodes have different origins, so that their terms cannot be compared.
-    [[nodiscard]] static bool are_of_two_clusters(const node_view& a, const node_view& b);
+    [[nodiscard]] static bool have_two_histories(const node_view& a, const node_view& b);
     /// Returns whether a node would vote if it ran.
     [[nodiscard]] bool has_vote(const std::string& name) const;
     /// Returns how many of these nodes answer and have a vote.
