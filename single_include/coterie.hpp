@@ -9249,13 +9249,13 @@ namespace detail {
         case contact: return "has not responded; start it, or call give_up_on";
         case quorum: return "is needed for a quorum; start it, or see its waits and the network";
         case founder: return "has not responded, and a new cluster needs all its first members";
-        case not_member: return "is not a member; add it";
+        case not_member: return "is not a member yet, and has to be added";
         case removed: return "was removed; stop it, or add it again";
-        case lost_disk: return "has lost its disk; remove it and add it again";
+        case lost_disk: return "has lost its disk; remove and add it, which takes a quorum";
         case other_cluster: return "belongs to another cluster than this node";
         case log_reverted: return "leads, but lacks entries that this node has committed";
         case catching_up: return "has yet to send its data";
-        case leader: return "is not heard as the leader; start it, or choose another one";
+        case leader: return "leads, but does not respond; repair that, or choose another leader";
         case replica: return "may have writes that this node lacks; start it, or call accept_loss";
         case quota_witness: return "may have spent quota; start it, or call reclaim_quota";
     }
@@ -9268,6 +9268,8 @@ inline void peer_wait::append_to(std::string& out) const {
     if (!protocol.empty()) out.append(protocol).append(": ");
     if (peer.empty() && cause == wait_cause::leader)
         out.append("no leader is known; choose one");
+    else if (peer.empty() && cause == wait_cause::founder)
+        out.append("too few founders have met; start more, or correct the contacts");
     else
         out.append(peer).append(" ").append(detail::explain(cause));
 }
@@ -54038,7 +54040,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 struct sighting {
     steady_time at = steady_time::min();
     std::uint64_t disk = 0;
-    std::optional<wait_cause> fault{};
+    bool is_foreign = false;
     bool has_granted_vote = false;
 };
 
@@ -55034,6 +55036,10 @@ struct raft_state {
     [[nodiscard]] steady_time lately(steady_time now) const noexcept {
         return now - 4 * options_.election_timeout;
     }
+
+    [[nodiscard]] bool refuses_leader() const noexcept {
+        return !reverted_leader_.empty() && commit_ == reverted_at_commit_;
+    }
     [[nodiscard]] bool is_stopping() const noexcept {
         return stopping_.began != steady_time::min();
     }
@@ -55137,6 +55143,8 @@ struct raft_state {
     std::uint64_t lost_until_ = 0;
 
     std::uint64_t reverted_term_ = ~std::uint64_t{0};
+    std::string reverted_leader_;
+    std::uint64_t reverted_at_commit_ = 0;
     std::uint64_t skipped_terms_ = 0;
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
@@ -55609,7 +55617,7 @@ private:
     void probe_node(const std::string& node, output& out);
     void canvass_if_overdue(steady_time now, output& out);
     void note_sighting(const std::string& from, const message& m, steady_time now,
-                       std::optional<wait_cause> fault = std::nullopt);
+                       bool is_foreign = false);
     [[nodiscard]] std::optional<wait_cause> fault_of(const std::string& node,
                                                      steady_time since) const;
     [[nodiscard]] std::optional<wait_cause> own_fault(steady_time now) const;
@@ -57135,7 +57143,7 @@ void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, ste
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    note_sighting(from, m, now, wait_cause::other_cluster);
+    note_sighting(from, m, now,  true);
     if (is_for_followers(m.kind) && from != identity_.name) introduce(from, now, out).yes = true;
     if (m.cluster == identity_.cluster && m.cluster_id == 0) return;
     const std::size_t peer = find(from);
@@ -57153,6 +57161,8 @@ bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message&
     const std::uint64_t term = index == m.index ? m.log_term : m.entries.term_at(index);
     if (index + 1 < log_.first() ? term <= base_term_ : term == term_of(index)) return false;
     reverted_term_ = m.term;
+    reverted_leader_ = leader;
+    reverted_at_commit_ = commit_;
     tell({.what = raft_event::kind::log_reverted, .index = commit_, .node = leader}, out);
     return true;
 }
@@ -58017,10 +58027,7 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
     if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
             return refuse(good.error());
-        if (is_from_leader(m) && has_reverted(from, m, out)) {
-            note_sighting(from, m, now, wait_cause::log_reverted);
-            return refuse(raft_errc::lost_disk);
-        }
+        if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
     if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};
@@ -59644,6 +59651,7 @@ std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time no
         if (!read(now, out).has_value()) probe_.read = 0;
     }
     if (probe_.proven_at >= since) return {};
+    if (refuses_leader()) return to_string(waits(now).front());
     if (leader_.empty()) return why_no_leader(now);
     if (applied_ < commit_) return "committed entries are not applied";
     if (role_ == raft_role::leader) return "no quorum has confirmed this leader";
@@ -59683,14 +59691,14 @@ void basic_raft<C, E, M>::canvass_if_overdue(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::note_sighting(const std::string& from, const message& m, steady_time now,
-                                        std::optional<wait_cause> fault) {
-    if (is_introduction(m) && m.yes) fault = wait_cause::other_cluster;
+                                        bool is_foreign) {
+    if (is_introduction(m) && m.yes) is_foreign = true;
     if (find(from) != nobody || sightings_.is_watched(from))
         sightings_.watch(from) = {.at = now,
                                   .disk = m.disk,
-                                  .fault = fault,
+                                  .is_foreign = is_foreign,
                                   .has_granted_vote = is_vote_answer(m) && m.yes};
-    if (is_introduction(m) && m.index != 0 && !fault.has_value())
+    if (is_introduction(m) && m.index != 0 && !is_foreign)
         known_as_ = {.at = now, .disk = m.number};
 }
 
@@ -59703,7 +59711,7 @@ std::optional<wait_cause> basic_raft<C, E, M>::fault_of(const std::string& node,
     const bool is_outdated =
         peer != nobody && peers_[peer].was_heard && peers_[peer].heard_at > seen.at;
     if (seen.at < since || is_outdated) return std::nullopt;
-    if (seen.fault.has_value()) return seen.fault;
+    if (seen.is_foreign) return wait_cause::other_cluster;
     const std::uint64_t known = detail::disk_number(latest_members(), node);
     if (known != 0 && seen.disk != 0 && seen.disk != known) return wait_cause::lost_disk;
     return std::nullopt;
@@ -59724,6 +59732,7 @@ std::optional<wait_cause> basic_raft<C, E, M>::own_fault(steady_time now) const 
 template <replicable C, class E, class M>
 std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
     if (const auto fault = own_fault(now)) return {{.peer = identity_.name, .cause = *fault}};
+    if (refuses_leader()) return {{.peer = reverted_leader_, .cause = wait_cause::log_reverted}};
 
     const steady_time since = lately(now);
     const bool is_leading = role_ == raft_role::leader;
@@ -59746,8 +59755,12 @@ std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
             all.push_back(
                 {.peer = p.name, .cause = is_founding ? wait_cause::founder : wait_cause::quorum});
     }
-    const bool is_behind = last_index() < std::max<std::uint64_t>(fresh_commit_, 1);
-    if (!is_leading && !leader_.empty() && is_behind)
+    if (is_leading || leader_.empty()) return all;
+
+    const bool expects_echo = last_index() > 0 && !is_hibernating_ && started_at_ < since;
+    if (expects_echo && fresh_clock_ < clock_value(since))
+        all.push_back({.peer = leader_, .cause = wait_cause::leader});
+    else if (last_index() < std::max<std::uint64_t>(fresh_commit_, 1))
         all.push_back({.peer = leader_, .cause = wait_cause::catching_up});
     return all;
 }
@@ -69506,6 +69519,8 @@ public:
 
     [[nodiscard]] std::vector<peer_wait> waits(steady_time now) const;
 
+    void give_up_on(const std::string& peer) { swim_.give_up_on(peer); }
+
 private:
     using nanoseconds = std::chrono::nanoseconds;
     using roster_message = detail::roster_message;
@@ -70402,8 +70417,9 @@ inline std::vector<peer_wait> split_brain_resolver::waits(steady_time now) const
         if (!m.is_down && !this_round_.present.contains(m.name))
             all.push_back({.peer = m.name, .cause = wait_cause::quorum});
     if (has_roster()) return all;
-    for (const peer_wait& contact : swim_.waits(now))
-        all.push_back({.peer = contact.peer, .cause = wait_cause::founder});
+    if (now < may_found_at_) return {{.peer = self_.name, .cause = wait_cause::not_member}};
+    all = swim_.waits(now);
+    if (all.empty()) all.push_back({.cause = wait_cause::founder});
     return all;
 }
 
@@ -80250,8 +80266,14 @@ private:
     void on_request(const std::string& from, const message& m, steady_time now, output& out);
     void on_response(const std::string& from, const message& m, steady_time now, output& out);
     void ask_for_votes(output& out);
+    [[nodiscard]] wait_cause why_no_vote(const std::string& node, steady_time now) const;
     void on_recovered_vote(const std::string& from, const message& m, output& out);
     void end_recovery_if_possible(output& out);
+
+    struct last_message {
+        steady_time at;
+        bool is_same_cluster = false;
+    };
 
     static constexpr std::size_t max_met = 8;
     static constexpr int intervals_until_silent = 5;
@@ -80276,6 +80298,7 @@ private:
     std::set<std::string> heard_;
     std::map<std::string, std::uint64_t> later_views_;
     std::set<std::string> silent_contacts_;
+    std::map<std::string, last_message> last_messages_;
 
     detail::optional_view proposal_;
     std::vector<node_progress> missing_;
@@ -83693,14 +83716,22 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
     store(out);
 }
 
-inline std::vector<peer_wait> ring_manager::waits(steady_time  ) const {
+inline wait_cause ring_manager::why_no_vote(const std::string& node, steady_time now) const {
+    const auto last = last_messages_.find(node);
+    if (last == last_messages_.end()) return wait_cause::replica;
+    if ((now - last->second.at) / intervals_until_silent >= options_.interval)
+        return wait_cause::replica;
+    return last->second.is_same_cluster ? wait_cause::catching_up : wait_cause::other_cluster;
+}
+
+inline std::vector<peer_wait> ring_manager::waits(steady_time now) const {
     std::vector<peer_wait> all;
     if (!is_recovering_) return all;
     for (const std::string& contact : silent_contacts_)
         all.push_back({.peer = contact, .cause = wait_cause::contact});
     for (const placement::node& n : view_.now().nodes())
         if (n.name != name_ && !recovered_from_.contains(n.name))
-            all.push_back({.peer = n.name, .cause = wait_cause::replica});
+            all.push_back({.peer = n.name, .cause = why_no_vote(n.name, now)});
     return all;
 }
 
@@ -83708,7 +83739,7 @@ inline std::string ring_manager::why_not_ready(steady_time  , steady_time now,
                                                output&  ) const {
     if (!is_recovering_) return is_confirmed_ ? "" : "the view is not durable yet";
     if (const std::vector<peer_wait> all = waits(now); !all.empty()) {
-        const bool votes = all.front().cause == wait_cause::replica;
+        const bool votes = all.front().cause != wait_cause::contact;
         return (votes ? "waits for the view and the vote of " : "waits for the view of ") +
                all.front().peer;
     }
@@ -83802,6 +83833,8 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
 inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
                                   output& out) -> expected<void, error> {
     note_running(from, m.cluster == cluster_, now);
+    if (is_recovering_ && rank_of(from).has_value())
+        last_messages_[from] = {.at = now, .is_same_cluster = m.cluster == cluster_};
     if (m.cluster != cluster_) {
         ++counts_.other_cluster;
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);

@@ -396,9 +396,11 @@ private:
     /// Does what docs/hosts.md says for each cause.
     void end_wait(host& node, const peer_wait& wait) {
         const bool is_working = std::ranges::count(operators_.working_members(), wait.peer) > 0;
-        if (wait.cause == wait_cause::founder || wait.cause == wait_cause::quorum) {
-            if (is_working) fail("a node that runs is named as missing: " + to_string(wait));
-        }
+        const bool is_missing = wait.cause == wait_cause::founder ||
+                                wait.cause == wait_cause::quorum ||
+                                wait.cause == wait_cause::leader;
+        if (is_missing && is_working)
+            fail("a node that runs is named as missing: " + to_string(wait));
         if (wait.cause == wait_cause::founder) {
             if (&node != latest_working()) return;
             has_forced_ = true;

@@ -47,7 +47,7 @@ void update_first_voters(operated_cluster& c, const node_names& voters) {
     for (const std::string& name : voters) c.settings[name].first_voters = voters;
 }
 
-/// The steps 3 and 4 of "Disaster recovery".
+/// The steps 4 and 5 of "Disaster recovery".
 void rebuild_from(operated_cluster& c, const std::string& survivor, const node_names& voters) {
     REQUIRE(succeeds_on_log(c, survivor, [&](auto& log, steady_time now, auto& out) {
         return log.force_members({survivor}, now, out);

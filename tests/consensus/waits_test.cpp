@@ -12,6 +12,7 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_options.hpp>
 #include <coterie/core/call_error.hpp>
+#include <coterie/core/clock.hpp>
 #include <coterie/core/host_status.hpp>
 #include <coterie/core/peer_wait.hpp>
 #include <coterie/sim/disk.hpp>
@@ -98,6 +99,20 @@ TEST_CASE("a node that is cut off from the leader does not name the follower tha
     let_a_lead(c);
     c.world.cut(c.id_of("a"), c.id_of("c"));
     CHECK(lasting_waits(c, "c") == "a quorum");
+}
+
+TEST_CASE("a follower whose messages do not reach the leader names it") {
+    operated_cluster c;
+    let_a_lead(c);
+    if (GENERATE(false, true)) c.stop_writing();
+    CHECK(lasting_waits(c, "c").empty());
+    c.world.cut(c.id_of("c"), c.id_of("a"));
+    CHECK(lasting_waits(c, "c") == "a leader");
+    CHECK_FALSE(c.why_not_ready("c").empty());
+
+    c.on("a").transfer_to("b", seconds(5), [](const auto&) {});
+    CHECK(lasting_waits(c, "c").empty());
+    CHECK(c.why_not_ready("c").empty());
 }
 
 TEST_CASE("a new node that lists the running voters is told that it is no member") {
@@ -269,7 +284,7 @@ TEST_CASE("a node that relearns is ready as a learner, and votes only after add_
     c.check_survives({"a", "b", "c"});
 }
 
-TEST_CASE("a node that refuses a reverted leader names it") {
+TEST_CASE("a node that refuses a reverted leader names it until the operator has chosen a log") {
     operated_cluster c;
     let_a_lead(c);
     const sim::disk copy_of_a = c.disk_of("a");
@@ -282,7 +297,31 @@ TEST_CASE("a node that refuses a reverted leader names it") {
     c.start("b");
     c.wait_for_writes(200);
     c.start("c");
-    CHECK(lasting_waits(c, "c") == c.leader() + " log_reverted");
+    const std::string leader = c.leader();
+    const std::string follower = leader == "a" ? "b" : "a";
+    CHECK(lasting_waits(c, "c") == leader + " log_reverted");
+
+    SECTION("its disk is replaced") {
+        c.wipe("c");
+        c.settings["c"].first_voters.clear();
+        c.start("c");
+        c.change({{change_kind::remove, "c"}, {change_kind::add_voter, "c"}});
+    }
+    SECTION("the cluster is recovered from it") {
+        // From now on c elects that leader again and again, and refuses its entries each time.
+        c.crash(follower);
+        for (int look = 0; look < 10; ++look) {
+            CHECK(lasting_waits(c, "c") == leader + " log_reverted");
+            CHECK(c.why_not_ready("c", seconds(1)).ends_with("that this node has committed"));
+        }
+        c.crash(leader);
+        c.on("c").call([](shared_numbers& shared, steady_time now, auto& out) {
+            const auto force = [&](auto& log) { return log.force_members({"c"}, now, out); };
+            CHECK(shared.with_log(now, out, force).has_value());
+        });
+    }
+    CHECK(lasting_waits(c, "c").empty());
+    CHECK(c.why_not_ready("c").empty());
 }
 
 // g++ 12 crashes on this if the names come from `using enum`.

@@ -182,7 +182,15 @@ TEST_CASE("an empty node of a map names the dead replica, which only accept_loss
     CHECK_FALSE(c.is_ready("a"));
     const peer_wait contact{.protocol = "map ring", .peer = "gone", .cause = wait_cause::contact};
     CHECK(std::ranges::count(c["a"].waits(), contact) == 1);
-    for (const char* name : {"a", "b", "c"}) c[name].give_up_on("gone");
+    // The others run, and hold back their votes for the same contact. Nobody must be told to accept their loss.
+    c["a"].give_up_on("gone");
+    CHECK_FALSE(c.is_ready("a"));
+    CHECK(c.waits_of("a") == "map b catching_up, map c catching_up");
+    c.crash("c");
+    CHECK_FALSE(c.is_ready("a"));
+    CHECK(c.waits_of("a") == "map b catching_up, map c replica");
+    c.start("c");
+    for (const char* name : {"b", "c"}) c[name].give_up_on("gone");
     for (const char* name : {"a", "b", "c"}) CHECK(c.is_ready(name));
     CHECK(c.waits_of("a").empty());
 
@@ -200,6 +208,27 @@ TEST_CASE("an empty node of a map names the dead replica, which only accept_loss
     c.crash("b");
     CHECK_FALSE(c.is_ready("a"));
     CHECK(c.waits_of("a") == "map b quorum, map c quorum");
+}
+
+TEST_CASE("a new node of a map names a node that has another first ring") {
+    using value = replication::last_writer_wins<std::string>;
+    std::string third_node = "d";
+    waiting_hosts c([&](host& node) {
+        const auto ring = placement::hash_ring::make(
+            {{.name = "a"}, {.name = "b"}, {.name = node.name() == "b" ? third_node : "c"}});
+        const auto added =
+            replication::clustered_map<std::string, value>::add(node, "map", ring.value(), {});
+        added.value().map().on_event(replication::store_driver(
+            added.value().map(), replication::memory_store<std::string, value>()));
+    });
+    for (const char* name : {"a", "b", "c"}) c.start(name);
+    CHECK_FALSE(c.is_ready("a"));
+    const peer_wait foreign{
+        .protocol = "map ring", .peer = "b", .cause = wait_cause::other_cluster};
+    CHECK(std::ranges::count(c["a"].waits(), foreign) == 1);
+    third_node = "c";
+    c.start("b");
+    CHECK(c.is_ready("a"));
 }
 
 TEST_CASE("leader_follower names the missing leader, founder and follower") {
@@ -244,7 +273,8 @@ TEST_CASE("leader_follower names a follower of another cluster") {
     CHECK(c.waits_of("a") == "log b other_cluster");
 }
 
-TEST_CASE("a resolver names a missing founder, and a client its servers") {
+TEST_CASE(
+    "a resolver names its contact, its founders and its admission, and a client its servers") {
     waiting_hosts c([](host& node) {
         membership::resolver_options options;
         options.founders = 2;
@@ -260,9 +290,21 @@ TEST_CASE("a resolver names a missing founder, and a client its servers") {
     });
     c.start("a");
     CHECK_FALSE(c.is_ready("a"));
-    CHECK(c.waits_of("a") == "members b founder, store b quorum");
+    CHECK(c.waits_of("a") == "members b contact, store b quorum");
+    c["a"].give_up_on("b");
+    CHECK_FALSE(c.is_ready("a"));
+    CHECK(c.waits_of("a") == "members  founder, store b quorum");
     c.start("b");
+    c.start("c");
     c.world.run_for(seconds(60));
     CHECK(c.is_ready("a"));
     CHECK(c.waits_of("a").empty());
+
+    // The others admit the new process only after they have removed the old one.
+    c.start("c");
+    c.world.run_for(seconds(15));
+    CHECK(c.waits_of("c") == "members c not_member");
+    c.world.run_for(seconds(90));
+    CHECK(c.is_ready("c"));
+    CHECK(c.waits_of("c").empty());
 }

@@ -340,7 +340,7 @@ private:
     void probe_node(const std::string& node, output& out);
     void canvass_if_overdue(steady_time now, output& out);
     void note_sighting(const std::string& from, const message& m, steady_time now,
-                       std::optional<wait_cause> fault = std::nullopt);
+                       bool is_foreign = false);
     [[nodiscard]] std::optional<wait_cause> fault_of(const std::string& node,
                                                      steady_time since) const;
     [[nodiscard]] std::optional<wait_cause> own_fault(steady_time now) const;

@@ -29,8 +29,9 @@ enum class wait_cause : std::uint8_t {
     /// Too few nodes serve, and this one does not. Repair it or the network. If a majority is gone, recover from the disaster.
     quorum,
     /// A new or restored cluster needs all its first members. To go on without one, force the members, which can lose data.
+    /// A resolver needs any `founders` nodes, and leaves the name empty.
     founder,
-    /// The named node, which is this one, is not in its cluster's configuration. Add it.
+    /// The named node, which is this one, is not in its cluster's configuration. Add it. A resolver is admitted by itself.
     not_member,
     /// The named node, which is this one, was removed from its cluster. Stop it, or add it again.
     removed,
@@ -42,7 +43,7 @@ enum class wait_cause : std::uint8_t {
     log_reverted,
     /// A node that responds has yet to send its data. If that lasts, see the waits and the log of that node.
     catching_up,
-    /// The leader does not respond, or none was chosen and the name is empty. Choose one.
+    /// The leader does not respond, or none was chosen and the name is empty. Repair the network, or choose a leader.
     leader,
     /// A replica may have writes that this node lacks. If it is gone, call `accept_loss`, which can lose them.
     replica,
@@ -75,7 +76,7 @@ struct peer_wait {
     std::string peer{};      ///< the name of a node, or the address of a seed
     wait_cause cause{};
 
-    /// Appends "log: c has lost its disk; remove it and add it again". The wording is for people, and may change.
+    /// Appends "log: c was removed; stop it, or add it again". The wording is for people, and may change.
     void append_to(std::string& out) const;
 
     friend auto operator<=>(const peer_wait&, const peer_wait&) = default;
@@ -91,13 +92,13 @@ namespace detail {
         case contact: return "has not responded; start it, or call give_up_on";
         case quorum: return "is needed for a quorum; start it, or see its waits and the network";
         case founder: return "has not responded, and a new cluster needs all its first members";
-        case not_member: return "is not a member; add it";
+        case not_member: return "is not a member yet, and has to be added";
         case removed: return "was removed; stop it, or add it again";
-        case lost_disk: return "has lost its disk; remove it and add it again";
+        case lost_disk: return "has lost its disk; remove and add it, which takes a quorum";
         case other_cluster: return "belongs to another cluster than this node";
         case log_reverted: return "leads, but lacks entries that this node has committed";
         case catching_up: return "has yet to send its data";
-        case leader: return "is not heard as the leader; start it, or choose another one";
+        case leader: return "leads, but does not respond; repair that, or choose another leader";
         case replica: return "may have writes that this node lacks; start it, or call accept_loss";
         case quota_witness: return "may have spent quota; start it, or call reclaim_quota";
     }
@@ -110,6 +111,8 @@ inline void peer_wait::append_to(std::string& out) const {
     if (!protocol.empty()) out.append(protocol).append(": ");
     if (peer.empty() && cause == wait_cause::leader)
         out.append("no leader is known; choose one");
+    else if (peer.empty() && cause == wait_cause::founder)
+        out.append("too few founders have met; start more, or correct the contacts");
     else
         out.append(peer).append(" ").append(detail::explain(cause));
 }

@@ -101,8 +101,10 @@ public:
     std::string continue_stop(const stop_progress& progress, steady_time now, output& out);
     /// See `host::wait_until_ready`. A node is ready while it is active.
     [[nodiscard]] std::string why_not_ready(steady_time since, steady_time now, output& out) const;
-    /// See `host::waits`. A node that joins waits for the absent members of its roster, or else for founders.
+    /// See `host::waits`. A node that joins waits for a contact, then for founders or its admission, and then for a side.
     [[nodiscard]] std::vector<peer_wait> waits(steady_time now) const;
+    /// See `host::give_up_on`. The node still needs `founders` nodes, or a cluster that admits it.
+    void give_up_on(const std::string& peer) { swim_.give_up_on(peer); }
 
 private:
     using nanoseconds = std::chrono::nanoseconds;

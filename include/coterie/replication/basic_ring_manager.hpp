@@ -164,8 +164,14 @@ private:
     void on_request(const std::string& from, const message& m, steady_time now, output& out);
     void on_response(const std::string& from, const message& m, steady_time now, output& out);
     void ask_for_votes(output& out);
+    [[nodiscard]] wait_cause why_no_vote(const std::string& node, steady_time now) const;
     void on_recovered_vote(const std::string& from, const message& m, output& out);
     void end_recovery_if_possible(output& out);
+
+    struct last_message {
+        steady_time at;
+        bool is_same_cluster = false;
+    };
 
     static constexpr std::size_t max_met = 8;
     static constexpr int intervals_until_silent = 5;
@@ -190,6 +196,7 @@ private:
     std::set<std::string> heard_;      // before the first record
     std::map<std::string, std::uint64_t> later_views_;  // the numbers that nodes have sent
     std::set<std::string> silent_contacts_;
+    std::map<std::string, last_message> last_messages_;  // of the ring's nodes, during a recovery
 
     detail::optional_view proposal_;
     std::vector<node_progress> missing_;  // new nodes of the proposal

@@ -128,6 +128,10 @@ struct raft_state {
     [[nodiscard]] steady_time lately(steady_time now) const noexcept {
         return now - 4 * options_.election_timeout;
     }
+    // Every leader of a reverted history is refused in turn, so only a later commit shows that this is over.
+    [[nodiscard]] bool refuses_leader() const noexcept {
+        return !reverted_leader_.empty() && commit_ == reverted_at_commit_;
+    }
     [[nodiscard]] bool is_stopping() const noexcept {
         return stopping_.began != steady_time::min();
     }
@@ -238,6 +242,8 @@ struct raft_state {
     std::uint64_t lost_until_ = 0;
     // The leader of this term lacks entries that this node has committed.
     std::uint64_t reverted_term_ = ~std::uint64_t{0};
+    std::string reverted_leader_;
+    std::uint64_t reverted_at_commit_ = 0;
     std::uint64_t skipped_terms_ = 0;  // The next election skips so many.
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;

@@ -9,12 +9,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/peer_wait.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 
@@ -22,8 +20,8 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus::detail {
 struct sighting {
     steady_time at = steady_time::min();
     std::uint64_t disk = 0;
-    std::optional<wait_cause> fault{};  // other_cluster or log_reverted
-    bool has_granted_vote = false;      // Then its log is not ahead of this node's.
+    bool is_foreign = false;        // One of the two nodes has refused the other's cluster.
+    bool has_granted_vote = false;  // Then its log is not ahead of this node's.
 };
 
 /// It keeps only members and probed nodes, so that unknown senders cannot fill it.

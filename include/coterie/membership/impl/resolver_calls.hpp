@@ -116,8 +116,9 @@ inline std::vector<peer_wait> split_brain_resolver::waits(steady_time now) const
         if (!m.is_down && !this_round_.present.contains(m.name))
             all.push_back({.peer = m.name, .cause = wait_cause::quorum});
     if (has_roster()) return all;
-    for (const peer_wait& contact : swim_.waits(now))
-        all.push_back({.peer = contact.peer, .cause = wait_cause::founder});
+    if (now < may_found_at_) return {{.peer = self_.name, .cause = wait_cause::not_member}};
+    all = swim_.waits(now);
+    if (all.empty()) all.push_back({.cause = wait_cause::founder});
     return all;
 }
 

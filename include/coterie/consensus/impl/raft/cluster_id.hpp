@@ -20,7 +20,6 @@
 #include <coterie/consensus/raft_event.hpp>
 #include <coterie/consensus/raft_message.hpp>
 #include <coterie/core/clock.hpp>
-#include <coterie/core/peer_wait.hpp>
 #include <coterie/core/random.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -94,7 +93,7 @@ void basic_raft<C, E, M>::learn_identity(std::size_t peer, const message& m, ste
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::refuse_cluster(const std::string& from, const message& m, steady_time now,
                                          output& out) {
-    note_sighting(from, m, now, wait_cause::other_cluster);
+    note_sighting(from, m, now, /*is_foreign=*/true);
     if (is_for_followers(m.kind) && from != identity_.name) introduce(from, now, out).yes = true;
     if (m.cluster == identity_.cluster && m.cluster_id == 0) return;
     const std::size_t peer = find(from);
@@ -113,6 +112,8 @@ bool basic_raft<C, E, M>::has_reverted(const std::string& leader, const message&
     const std::uint64_t term = index == m.index ? m.log_term : m.entries.term_at(index);
     if (index + 1 < log_.first() ? term <= base_term_ : term == term_of(index)) return false;
     reverted_term_ = m.term;
+    reverted_leader_ = leader;
+    reverted_at_commit_ = commit_;
     tell({.what = raft_event::kind::log_reverted, .index = commit_, .node = leader}, out);
     return true;
 }

@@ -19,7 +19,6 @@
 #include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/expected.hpp>
-#include <coterie/core/peer_wait.hpp>
 #include <coterie/core/protocol.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
@@ -119,10 +118,7 @@ auto basic_raft<C, E, M>::receive(const std::string& from, const message& m, ste
     if (is_current) {
         if (const auto good = check_message(from, *peer, m); !good.has_value())
             return refuse(good.error());
-        if (is_from_leader(m) && has_reverted(from, m, out)) {
-            note_sighting(from, m, now, wait_cause::log_reverted);
-            return refuse(raft_errc::lost_disk);
-        }
+        if (is_from_leader(m) && has_reverted(from, m, out)) return refuse(raft_errc::lost_disk);
     }
     if (is_current || is_introduction(m)) learn_identity(*peer, m, now, out);
     if (is_introduction(m)) return {};

@@ -100,6 +100,7 @@ std::string basic_raft<C, E, M>::why_not_ready(steady_time since, steady_time no
         if (!read(now, out).has_value()) probe_.read = 0;
     }
     if (probe_.proven_at >= since) return {};
+    if (refuses_leader()) return to_string(waits(now).front());
     if (leader_.empty()) return why_no_leader(now);
     if (applied_ < commit_) return "committed entries are not applied";
     if (role_ == raft_role::leader) return "no quorum has confirmed this leader";

@@ -40,14 +40,14 @@ void basic_raft<C, E, M>::canvass_if_overdue(steady_time now, output& out) {
 
 template <replicable C, class E, class M>
 void basic_raft<C, E, M>::note_sighting(const std::string& from, const message& m, steady_time now,
-                                        std::optional<wait_cause> fault) {
-    if (is_introduction(m) && m.yes) fault = wait_cause::other_cluster;
+                                        bool is_foreign) {
+    if (is_introduction(m) && m.yes) is_foreign = true;
     if (find(from) != nobody || sightings_.is_watched(from))
         sightings_.watch(from) = {.at = now,
                                   .disk = m.disk,
-                                  .fault = fault,
+                                  .is_foreign = is_foreign,
                                   .has_granted_vote = is_vote_answer(m) && m.yes};
-    if (is_introduction(m) && m.index != 0 && !fault.has_value())
+    if (is_introduction(m) && m.index != 0 && !is_foreign)
         known_as_ = {.at = now, .disk = m.number};
 }
 
@@ -61,7 +61,7 @@ std::optional<wait_cause> basic_raft<C, E, M>::fault_of(const std::string& node,
     const bool is_outdated =
         peer != nobody && peers_[peer].was_heard && peers_[peer].heard_at > seen.at;
     if (seen.at < since || is_outdated) return std::nullopt;
-    if (seen.fault.has_value()) return seen.fault;
+    if (seen.is_foreign) return wait_cause::other_cluster;
     const std::uint64_t known = detail::disk_number(latest_members(), node);
     if (known != 0 && seen.disk != 0 && seen.disk != known) return wait_cause::lost_disk;
     return std::nullopt;
@@ -83,6 +83,7 @@ std::optional<wait_cause> basic_raft<C, E, M>::own_fault(steady_time now) const 
 template <replicable C, class E, class M>
 std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
     if (const auto fault = own_fault(now)) return {{.peer = identity_.name, .cause = *fault}};
+    if (refuses_leader()) return {{.peer = reverted_leader_, .cause = wait_cause::log_reverted}};
 
     const steady_time since = lately(now);
     const bool is_leading = role_ == raft_role::leader;
@@ -105,8 +106,13 @@ std::vector<peer_wait> basic_raft<C, E, M>::waits(steady_time now) const {
             all.push_back(
                 {.peer = p.name, .cause = is_founding ? wait_cause::founder : wait_cause::quorum});
     }
-    const bool is_behind = last_index() < std::max<std::uint64_t>(fresh_commit_, 1);
-    if (!is_leading && !leader_.empty() && is_behind)
+    if (is_leading || leader_.empty()) return all;
+
+    // Heartbeats return the clock of this node's responses, so an old value shows that the leader does not hear it.
+    const bool expects_echo = last_index() > 0 && !is_hibernating_ && started_at_ < since;
+    if (expects_echo && fresh_clock_ < clock_value(since))
+        all.push_back({.peer = leader_, .cause = wait_cause::leader});
+    else if (last_index() < std::max<std::uint64_t>(fresh_commit_, 1))
         all.push_back({.peer = leader_, .cause = wait_cause::catching_up});
     return all;
 }

@@ -240,14 +240,23 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
     store(out);
 }
 
-inline std::vector<peer_wait> ring_manager::waits(steady_time /*now*/) const {
+// A node that runs holds back its vote while it awaits a contact of its own. Its loss must not be advised.
+inline wait_cause ring_manager::why_no_vote(const std::string& node, steady_time now) const {
+    const auto last = last_messages_.find(node);
+    if (last == last_messages_.end()) return wait_cause::replica;
+    if ((now - last->second.at) / intervals_until_silent >= options_.interval)
+        return wait_cause::replica;
+    return last->second.is_same_cluster ? wait_cause::catching_up : wait_cause::other_cluster;
+}
+
+inline std::vector<peer_wait> ring_manager::waits(steady_time now) const {
     std::vector<peer_wait> all;
     if (!is_recovering_) return all;
     for (const std::string& contact : silent_contacts_)
         all.push_back({.peer = contact, .cause = wait_cause::contact});
     for (const placement::node& n : view_.now().nodes())
         if (n.name != name_ && !recovered_from_.contains(n.name))
-            all.push_back({.peer = n.name, .cause = wait_cause::replica});
+            all.push_back({.peer = n.name, .cause = why_no_vote(n.name, now)});
     return all;
 }
 
@@ -255,7 +264,7 @@ inline std::string ring_manager::why_not_ready(steady_time /*since*/, steady_tim
                                                output& /*out*/) const {
     if (!is_recovering_) return is_confirmed_ ? "" : "the view is not durable yet";
     if (const std::vector<peer_wait> all = waits(now); !all.empty()) {
-        const bool votes = all.front().cause == wait_cause::replica;
+        const bool votes = all.front().cause != wait_cause::contact;
         return (votes ? "waits for the view and the vote of " : "waits for the view of ") +
                all.front().peer;
     }

@@ -106,6 +106,8 @@ inline void ring_manager::adopt(ring_view chosen, steady_time now, output& out) 
 inline auto ring_manager::receive(const address& from, const message& m, steady_time now,
                                   output& out) -> expected<void, error> {
     note_running(from, m.cluster == cluster_, now);
+    if (is_recovering_ && rank_of(from).has_value())
+        last_messages_[from] = {.at = now, .is_same_cluster = m.cluster == cluster_};
     if (m.cluster != cluster_) {
         ++counts_.other_cluster;
         note_progress({.node = from, .stage = change_stage::other_cluster}, now);
