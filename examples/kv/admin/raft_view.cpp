@@ -25,7 +25,10 @@ bool refuses(const node_view& node, const std::string& other) {
 }
 
 /// Returns whether a node has committed entries that the leader of its cluster lacks.
-bool refuses_leader(const node_view& node) { return !node.text("refused_leader").empty(); }
+bool refuses_leader(const node_view& node) {
+    // Up to 0.4.0 a node has only the second field, which each election clears for a moment.
+    return node.fields.contains("waits.log_reverted") || !node.text("refused_leader").empty();
+}
 
 /// A node of a new cluster awaits the other voters too, but has no entries.
 bool waits_after_restore(const node_view& node) {
