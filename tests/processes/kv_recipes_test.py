@@ -147,6 +147,13 @@ class LostMajority(Recipe):
         await site.answers("b", "EXISTS colour shape", "^:2")
         await site.shows(r"^coordination: \w leads")
 
+    async def test_a_survivor_whose_address_is_given_is_asked(self):
+        site = await self.cluster("raft", "abc")
+        await site.stop("c")
+        # With another key, c cannot tell the others its new address.
+        await site.start("c", "--key", self.secret("c.key", f"{secrets.token_hex(32)}\n"))
+        await site.shows(rf"^c +\w+ +{site.running['c'].clients} ")
+
     async def test_a_survivor_is_not_compared_with_restored_nodes(self):
         site = await self.cluster("raft", "abc")
         file = self.folder / "monday.backup"

@@ -96,16 +96,25 @@ std::expected<std::vector<node_view>, std::string> look_at(const cluster_address
     questions.clear();  // waits for them
     std::vector<node_view> nodes;
     std::string why;
-    for (const auto& members : lists) {
+    for (std::size_t asked = 0; asked < lists.size(); ++asked) {
+        const auto& members = lists[asked];
         if (!members.has_value()) why += (why.empty() ? "" : "; ") + members.error();
-        for (std::size_t i = 0; members.has_value() && i + 2 < members->list.size(); i += 3)
-            if (std::ranges::count(nodes, members->list[i].text, &node_view::name) == 0)
-                nodes.push_back({.name = members->list[i].text,
+        for (std::size_t i = 0; members.has_value() && i + 2 < members->list.size(); i += 3) {
+            const std::string& name = members->list[i].text;
+            const std::string& clients = members->list[i + 2].text;
+            const auto known = std::ranges::find(nodes, name, &node_view::name);
+            if (known == nodes.end()) {
+                nodes.push_back({.name = name,
                                  .state = members->list[i + 1].text,
-                                 .clients = members->list[i + 2].text,
+                                 .clients = clients,
                                  .fields = {},
                                  .silence = {},
-                                 .is_given = has_name(given, members->list[i].text)});
+                                 .is_given = has_name(given, name)});
+            } else if (name == given[asked]) {
+                // The others may still list the address of an earlier process, and the node would seem to be down.
+                known->clients = clients;
+            }
+        }
     }
     if (nodes.empty() && !why.empty()) return std::unexpected(why);
     std::ranges::sort(nodes, {}, &node_view::name);
