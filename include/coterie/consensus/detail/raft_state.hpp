@@ -243,8 +243,8 @@ struct raft_state {
     // The leader of this term lacks entries that this node has committed.
     std::uint64_t reverted_term_ = ~std::uint64_t{0};
     std::string reverted_leader_;
-    std::uint64_t reverted_at_commit_ = 0;
-    std::uint64_t skipped_terms_ = 0;  // The next election skips so many.
+    std::uint64_t reverted_at_commit_ = 0;  // the commit index when that leader was refused
+    std::uint64_t skipped_terms_ = 0;       // The next election skips so many.
     steady_time report_stranger_at_ = steady_time::min();
     quorum::node_set granted_;
     quorum::node_set refused_;
