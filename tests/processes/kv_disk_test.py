@@ -72,6 +72,8 @@ class DiskTest(unittest.TestCase):
             self.start(name, "--state-on-disk")
         leader = self.leader()
         late, other = (name for name in NAMES if name != leader)
+        # Otherwise the first entries could still be queued for it, and its next process would not stay empty.
+        self.insist(late, bulk(b"1"), "GET", "ready")
         self.kill(late)
         self.insist(leader, OK, "KV", "REMOVE", late)
         shutil.rmtree(self.folder / f"{late}.data")
