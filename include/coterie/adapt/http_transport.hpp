@@ -33,7 +33,15 @@ enum class http_kind : std::uint8_t {
 /// An HTTP request, or a part of its answer.
 struct http_message {
     using kind = http_kind;
-    using enum http_kind;
+    /// The kinds by their short names. With `using enum`, g++ 12 crashes where a generic lambda names one.
+    static constexpr kind post = kind::post;
+    static constexpr kind stream = kind::stream;
+    static constexpr kind close = kind::close;
+    static constexpr kind line = kind::line;
+    static constexpr kind answer = kind::answer;
+    static constexpr kind unreachable = kind::unreachable;
+    static constexpr kind lost = kind::lost;
+    static constexpr kind too_long = kind::too_long;
 
     kind what{};
     std::uint64_t number = 0;  ///< the number of the request; its answers have the same

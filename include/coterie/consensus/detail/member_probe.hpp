@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <span>
-#include <string>
 
 #include <coterie/consensus/configuration.hpp>
 #include <coterie/core/clock.hpp>

@@ -5,7 +5,6 @@
 // messages that it has refused. That tells a node which is down from one which runs with the wrong disk. No vote and no
 // commit depends on it.
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
