@@ -80244,6 +80244,7 @@ private:
     [[nodiscard]] bool may_adopt(const std::string& from, const ring_view& later);
     void adopt(ring_view chosen, steady_time now, output& out);
     void list_progress();
+    [[nodiscard]] bool is_silent(steady_time heard_at, steady_time now) const;
     void expire_progress(steady_time now);
     void note_progress(const node_progress& report, steady_time now);
     void send_status(output& out);
@@ -83718,9 +83719,7 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
 
 inline wait_cause ring_manager::why_no_vote(const std::string& node, steady_time now) const {
     const auto last = last_messages_.find(node);
-    if (last == last_messages_.end()) return wait_cause::replica;
-    if ((now - last->second.at) / intervals_until_silent >= options_.interval)
-        return wait_cause::replica;
+    if (last == last_messages_.end() || is_silent(last->second.at, now)) return wait_cause::replica;
     return last->second.is_same_cluster ? wait_cause::catching_up : wait_cause::other_cluster;
 }
 
@@ -83930,14 +83929,18 @@ inline void ring_manager::list_progress() {
     reported_at_.resize(progress_.size());
 }
 
-inline void ring_manager::expire_progress(steady_time now) {
+inline bool ring_manager::is_silent(steady_time heard_at, steady_time now) const {
     const auto silence =
         coterie::detail::saturating_product(options_.interval, intervals_until_silent);
+    return now >= saturating_add(heard_at, silence);
+}
+
+inline void ring_manager::expire_progress(steady_time now) {
     for (std::size_t i = 0; i < progress_.size(); ++i) {
         node_progress& p = progress_[i];
 
         if (p.node == name_ || p.stage == change_stage::other_cluster) continue;
-        if (now >= saturating_add(reported_at_[i], silence)) p.stage = change_stage::no_response;
+        if (is_silent(reported_at_[i], now)) p.stage = change_stage::no_response;
     }
 }
 

@@ -141,6 +141,7 @@ private:
     [[nodiscard]] bool may_adopt(const std::string& from, const ring_view& later);
     void adopt(ring_view chosen, steady_time now, output& out);
     void list_progress();
+    [[nodiscard]] bool is_silent(steady_time heard_at, steady_time now) const;
     void expire_progress(steady_time now);
     void note_progress(const node_progress& report, steady_time now);
     void send_status(output& out);

@@ -243,9 +243,7 @@ inline void ring_manager::end_recovery_if_possible(output& out) {
 // A node that runs holds back its vote while it awaits a contact of its own. Its loss must not be advised.
 inline wait_cause ring_manager::why_no_vote(const std::string& node, steady_time now) const {
     const auto last = last_messages_.find(node);
-    if (last == last_messages_.end()) return wait_cause::replica;
-    if ((now - last->second.at) / intervals_until_silent >= options_.interval)
-        return wait_cause::replica;
+    if (last == last_messages_.end() || is_silent(last->second.at, now)) return wait_cause::replica;
     return last->second.is_same_cluster ? wait_cause::catching_up : wait_cause::other_cluster;
 }
 

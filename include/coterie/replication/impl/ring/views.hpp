@@ -206,14 +206,18 @@ inline void ring_manager::list_progress() {
     reported_at_.resize(progress_.size());
 }
 
-inline void ring_manager::expire_progress(steady_time now) {
+inline bool ring_manager::is_silent(steady_time heard_at, steady_time now) const {
     const auto silence =
         coterie::detail::saturating_product(options_.interval, intervals_until_silent);
+    return now >= saturating_add(heard_at, silence);
+}
+
+inline void ring_manager::expire_progress(steady_time now) {
     for (std::size_t i = 0; i < progress_.size(); ++i) {
         node_progress& p = progress_[i];
         // A node of another cluster knows of no change, and so does not report in each interval.
         if (p.node == name_ || p.stage == change_stage::other_cluster) continue;
-        if (now >= saturating_add(reported_at_[i], silence)) p.stage = change_stage::no_response;
+        if (is_silent(reported_at_[i], now)) p.stage = change_stage::no_response;
     }
 }
 
