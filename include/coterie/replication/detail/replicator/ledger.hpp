@@ -25,22 +25,41 @@ using causality::replica_id;
 }
 
 /// Names the start that gets what another one has left. The higher rank wins, and rank 0 names nobody.
+///
+/// The rank packs three things, so that one comparison orders them:
+/// - The state is its lowest bit. A claim has it set, and a grant does not.
+/// - The priority is its size. A grant rounds it up to the next multiple of `grant_step`.
+/// - The backoff is a random part of the step by which an operator's claim raises it.
 struct succession {
+    static constexpr std::uint64_t claim_bit = 1;
+    /// A claim by a node's own directory has the lowest priority.
+    static constexpr std::uint64_t directory_rank = claim_bit;
+    /// An operator's claim raises the rank by at least this much, and so beats each claim that it knows of.
+    static constexpr std::uint64_t reclaim_step = 2;
+    static constexpr std::uint64_t backoff_slots = 64;
+    /// It leaves room for many claims between two grants.
+    static constexpr std::uint64_t grant_step = 1024;
+
     std::uint64_t rank = 0;
     replica_id heir{};
     COTERIE_FIELDS(rank, heir)
 
     [[nodiscard]] bool has_heir() const noexcept { return heir != replica_id(); }
-    /// An odd rank is only a claim, which its heir must not use yet.
-    [[nodiscard]] bool is_granted() const noexcept { return has_heir() && rank % 2 == 0; }
-    [[nodiscard]] static succession claimed_by(const replica_id& id) noexcept { return {1, id}; }
-    /// An operator's claim beats that of a directory. Its rank varies, or two that try again would cancel each other for ever.
+    /// Returns whether any start has claimed or granted it, even if rivals have cancelled each other.
+    [[nodiscard]] bool has_begun() const noexcept { return rank > 0; }
+    /// The heir of a mere claim must not use it yet.
+    [[nodiscard]] bool is_granted() const noexcept { return has_heir() && (rank & claim_bit) == 0; }
+    [[nodiscard]] static succession claimed_by(const replica_id& id) noexcept {
+        return {directory_rank, id};
+    }
+    /// Without the backoff, two operators that try again would cancel each other for ever.
     [[nodiscard]] succession reclaimed_by(const replica_id& id) const noexcept {
-        return {(rank + 2 + hash_of(hash_key(), id, rank) % 64) | 1U, id};
+        const std::uint64_t backoff = hash_of(hash_key(), id, rank) % backoff_slots;
+        return {(rank + reclaim_step + backoff) | claim_bit, id};
     }
     /// A grant beats the claims that were made without knowing of it.
     [[nodiscard]] succession granted_to(const replica_id& id) const noexcept {
-        return {(rank | 1023U) + 1, id};
+        return {(rank / grant_step + 1) * grant_step, id};
     }
 
     /// Rivals, such as two copies of one directory, cancel each other.
