@@ -16,13 +16,16 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coterie/causality/replica_id.hpp>
 #include <coterie/core/call_error.hpp>
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/peer_wait.hpp>
 #include <coterie/core/random.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/fields.hpp>
 #include <coterie/crdt/g_set.hpp>
@@ -69,8 +72,11 @@ public:
         return chosen;
     }
 
-    explicit operated_replicators(sim::trial& run)
-        : run_(run), seed_(run.world.seed()), random_(seed_, "updates") {}
+    explicit operated_replicators(sim::trial& run, bool has_permanent_faults = false)
+        : run_(run),
+          seed_(run.world.seed()),
+          random_(seed_, "updates"),
+          has_permanent_faults_(has_permanent_faults) {}
 
     /// Returns the number of acknowledged updates.
     std::uint64_t play() {
@@ -91,14 +97,19 @@ public:
             n.disk().set_profile(profile);
             done();
         };
+        steps.end_wait = [this](host& node, const peer_wait& wait) { end_wait(node, wait); };
         run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
         run_.run_for(std::chrono::seconds(3));
         run_.play([this](trace::node_id id, int /*number*/) { update(id); });
+        end_faulty_nodes();
         restart_stuck_nodes();
         // SWIM tries only now and then to reach the members that it has given up.
         run_.run_for(std::chrono::seconds(70));
-        run_.operators.for_each_host([this](host& node) { check(node); });
+        run_.operators.for_each_host([this](host& node) {
+            if (!ended_.contains(node.name())) check(node);
+        });
         check_quota();
+        spend_all_quota();
         tally["restores"] += run_.operators.completed(sim::fault_kind::restore);
         return acknowledged_.size();
     }
@@ -111,8 +122,11 @@ private:
         bool is_ready = false;
         bool is_stopping = false;
         bool is_retiring = false;
+        bool is_faulty = false;  // for good
 
-        [[nodiscard]] bool stays() const { return is_ready && !is_stopping && !is_retiring; }
+        [[nodiscard]] bool stays() const {
+            return is_ready && !is_stopping && !is_retiring && !is_faulty;
+        }
     };
     static constexpr int keys = 3;
 
@@ -120,11 +134,12 @@ private:
     [[nodiscard]] bool has_swim() const { return seed_ % 7 >= 2; }
     [[nodiscard]] std::ptrdiff_t count_others(const std::string& name, auto is_counted) {
         return std::ranges::count_if(run_.operators.members(), [&](const std::string& other) {
-            return other != name && is_counted(nodes_[other]);
+            return other != name && !ended_.contains(other) && is_counted(nodes_[other]);
         });
     }
 
     void start(sim::host& node) {
+        if (ended_.contains(node.name())) return;
         // A script may also restart a node that is up.
         if (!is_durable(seed_)) destroy(node.name());
         replication::replicator_options chosen{.is_durable = is_durable(seed_)};
@@ -142,7 +157,8 @@ private:
                 .value();
 
         node_model& model = nodes_[node.name()];
-        model = {.held = {}, .made = {}, .is_retiring = model.is_retiring};
+        model = {
+            .held = {}, .made = {}, .is_retiring = model.is_retiring, .is_faulty = model.is_faulty};
         const auto hold = [&model](const operated_value& /*all*/, const operated_value& delta) {
             for (const int number : delta.updates) model.held.insert(number);
         };
@@ -156,25 +172,39 @@ private:
         check_readiness(node, model);
     }
 
-    /// A log that has failed before the calm stops its node at the next write. And SWIM is not ready without any of its
-    /// contacts, so the last node may need a current list.
-    void restart_stuck_nodes() {
-        run_.operators.for_each_host([this](sim::host& node) { update(node.machine().id()); });
-        run_.run_for(std::chrono::seconds(1));
-        const auto& members = run_.operators.members();
-        for (const std::string& name : members) {
-            const trace::node_id id = run_.world.find(name).value_or(0);
-            const bool lacks_contacts = has_swim() && members.size() == 1 && !nodes_[name].is_ready;
-            if (lacks_contacts || run_.world.program<sim::host>(id) == nullptr)
-                run_.world.restart(id);
+    /// As the manual asks, the operator ends a node before it gives the node up.
+    void end_faulty_nodes() {
+        for (const std::string& name : run_.operators.members()) {
+            if (operator_runs::is_working(run_, name) || ended_.contains(name)) continue;
+            destroy(name);
+            ended_.insert(name);
+            run_.world.crash(run_.world.find(name).value_or(0));
         }
     }
 
-    /// The operator tells each node of the new names, and of those that are gone for good.
+    void end_wait(host& node, const peer_wait& wait) {
+        if (operator_runs::is_working(run_, wait.peer)) return;
+        end_faulty_nodes();
+        ++tally[std::string("waits for a ") + describe(wait.cause)];
+        if (wait.cause != wait_cause::quota_witness) return node.give_up_on(wait.peer);
+        reclaim(*node.find<replicator>("value"), wait.peer);
+    }
+
+    /// A log that has failed before the calm stops its node at the next write.
+    void restart_stuck_nodes() {
+        run_.operators.for_each_host([this](sim::host& node) { update(node.machine().id()); });
+        run_.run_for(std::chrono::seconds(1));
+        for (const std::string& name : run_.operators.members()) {
+            const trace::node_id id = run_.world.find(name).value_or(0);
+            if (run_.world.program<sim::host>(id) == nullptr) run_.world.restart(id);
+        }
+    }
+
+    /// The operator tells each node of the new names. It tells of those that are gone for good, or else follows the waits.
     void follow_deployment(host& node, hosted<replicator>& replica) {
         for (const auto& [name, model] : nodes_) {
             if (!is_member(name)) {
-                replica.remove_peer(name);
+                if (!has_permanent_faults_) replica.remove_peer(name);
             } else if (!has_swim() && std::ranges::count(run_.names, name) == 0) {
                 replica.add_peer(name);
             }
@@ -212,11 +242,13 @@ private:
         }
         if (count_others(f.node, [](const auto& n) { return n.stays(); }) == 0) return false;
         node_model& model = nodes_[f.node];
+        if (operator_runs::is_permanent(f.kind)) return model.is_faulty = true;
         if (f.kind == kind::disk_empty || f.kind == kind::disk_revert || f.kind == kind::replace) {
             destroy(f.node);
             return true;
         }
-        if (count_others(f.node, [](const auto& n) { return !n.is_ready; }) > 0) return false;
+        const auto is_starting = [](const auto& n) { return !n.is_ready && !n.is_faulty; };
+        if (count_others(f.node, is_starting) > 0) return false;
         if (!model.stays()) return false;
         model.is_stopping = true;
         model.is_retiring = f.kind == kind::scale_down;
@@ -263,7 +295,7 @@ private:
     void check_stop(const host& node, bool is_leaving, bool is_clean) {
         node_model& model = nodes_[node.name()];
         if (!is_clean) {
-            run_.expect(!operator_runs::is_healthy(seed_),
+            run_.expect(!operator_runs::is_healthy(seed_) || has_permanent_faults_,
                         "a healthy stop fails: " + node.left_behind());
             if (!is_durable(seed_)) destroy(node.name());
             return;
@@ -322,7 +354,7 @@ private:
         return std::ranges::count(run_.operators.members(), name) > 0;
     }
     std::string any_member() {
-        const auto& members = run_.operators.members();
+        const std::vector<std::string> members = run_.operators.working_members();
         return members[uniform_below(random_, members.size())];
     }
     static callback<void(call_result<void, crdt::crdt_errc>)> counting(const char* what) {
@@ -372,8 +404,10 @@ private:
             ++tally["runs without a lost disk"];
             run_.expect(!stranded(), "quota is stranded although no disk was lost");
         }
-        for (const auto& [name, model] : nodes_) reclaim(replica, name);
-        run_.run_for(std::chrono::seconds(5));
+        for (const auto& holder : replica.protocol().quota_holders(value.stock))
+            if (!holder.is_usable)
+                replica.reclaim_quota(holder.node, std::chrono::seconds(30), counting("reclaims"));
+        run_.run_for(std::chrono::seconds(35));
         run_.expect(!stranded(), "quota cannot be reclaimed");
         run_.expect(!quota_.is_overspent([this](int n) { return must_survive(n); }),
                     "more is spent than the total");
@@ -389,7 +423,23 @@ private:
         run_.expect(is_exact || quota_.has_lost_change(value.stock), "quota exists twice");
     }
 
+    void spend_all_quota() {
+        const auto spend = [](operated_value& value, causality::replica_id me) {
+            return value.stock.decrement(me, std::min(value.stock.quota(me), value.stock.value()));
+        };
+        std::uint64_t left = 0;
+        for (const std::string& name : run_.operators.working_members()) {
+            auto& replica = run_.protocol<replicator>(run_.world.find(name).value_or(0), "value");
+            replica.update(spend, std::chrono::seconds(1), counting("last sales"));
+            run_.run_for(std::chrono::seconds(2));
+            left = replica.state().stock.value();
+        }
+        run_.expect(left == 0, "quota cannot be spent");
+    }
+
     void check(const host& node) {
+        for (const peer_wait& wait : node.waits())
+            run_.fail("a wait outlasts its call: " + node.name() + ", " + to_string(wait));
         const operated_value& value = node.find<replicator>("value")->state();
         run_.expect(nodes_[node.name()].is_ready, "never ready: " + node.name());
         for (const int number : acknowledged_)
@@ -418,6 +468,8 @@ private:
     sim::trial& run_;
     std::uint64_t seed_;
     rng random_;
+    bool has_permanent_faults_;
+    std::set<std::string> ended_;  // the nodes with such a fault, once the operator has ended them
     std::map<std::string, node_model> nodes_;
     std::set<int> acknowledged_;
     std::set<int> destroyed_;

@@ -3,6 +3,7 @@
 
 // What the operators' fault tests of the map and of the replicator share: the options of a seed, and the totals.
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -50,6 +51,29 @@ inline sim::test_options options_of(std::uint64_t seed) {
     for (const auto& [kind, weight] : actions)
         options.faults.weights.*weight = bernoulli(random, 0.6) ? 4 : 0;
     return options;
+}
+
+/// Also keeps a minority of the nodes down, cut off or deaf for good. The operator then makes the calls that the waits name.
+template <class Scenario>
+class with_permanent_faults : public Scenario {
+public:
+    static sim::test_options options(std::uint64_t seed) {
+        sim::test_options chosen = Scenario::options(seed);
+        chosen.permanent_faults = true;
+        if (seed % 4 == 3) chosen.nodes = 5;
+        return chosen;
+    }
+    explicit with_permanent_faults(sim::trial& run)
+        : Scenario(run, /*has_permanent_faults=*/true) {}
+};
+
+inline bool is_permanent(sim::fault_kind kind) {
+    using enum sim::fault_kind;
+    return kind == keep_down || kind == keep_isolated || kind == keep_deaf;
+}
+
+inline bool is_working(const sim::trial& run, const std::string& name) {
+    return std::ranges::count(run.operators.working_members(), name) > 0;
 }
 
 /// Shows that a range of seeds has not passed for lack of work.

@@ -106,11 +106,14 @@ public:
 
     /// Returns the replica id of this node or of a peer. It is unknown until the peer has responded, and for one of 0.3.0.
     [[nodiscard]] std::optional<causality::replica_id> id_of(const std::string& name) const;
-    /// Returns the nodes that hold quota of a counter in the value, sorted by name.
+    /// Returns the nodes that hold quota of a counter in the value, sorted by name. A node that does not respond, and that a
+    /// claim would wait for, is listed even without quota.
     [[nodiscard]] std::vector<quota_holder> quota_holders(
         const crdt::bounded_counter<>& counter) const;
     /// Returns the nodes that must respond before this one may use the quota that it has claimed.
     [[nodiscard]] std::vector<std::string> awaited_nodes() const;
+    /// Returns why this node cannot use quota that it has claimed, and what to do. It is empty if there is no claim.
+    [[nodiscard]] std::string why_quota_is_withheld() const;
     /// See `replicator_calls::reclaim_quota`. Call it with one result of `ask_peers`, until the text is empty.
     /// Returns: what it waits for, or nothing if no node of this name is known.
     std::optional<std::string> reclaim_quota(const std::string& name, std::uint64_t round,
@@ -165,9 +168,9 @@ public:
     /// See `host::wait_until_ready`. A node is ready once it has merged the state of each node that it knows of.
     ///
     /// It does without a node that does not respond if another peer is ready. Otherwise all nodes within 31 hops must respond.
-    /// A node that follows SWIM and finds no member catches up, and ends its claims, after a minute.
+    /// A node that follows SWIM and finds no member catches up, and ends its claims, after a minute. A ready node stays ready.
     std::string why_not_ready(steady_time since, steady_time now, output& out);
-    /// See `host::waits`. It lists the nodes whose states are missing, and then the `awaited_nodes`.
+    /// See `host::waits`. It lists the nodes whose states are missing, and then those that a claim waits for.
     [[nodiscard]] std::vector<peer_wait> waits(steady_time now) const;
     /// See `host::give_up_on`. Unlike `remove_peer`, it keeps the node as a peer and as a witness of quota.
     void give_up_on(const std::string& peer) { mesh_.give_up_on(peer); }
@@ -259,6 +262,8 @@ private:
         if (inheritance::has_quota && name != name_) header_.witnesses.insert(name);
     }
     [[nodiscard]] std::vector<std::string> absent_witnesses() const;
+    /// Returns the absent witnesses, and the peers that seem down.
+    [[nodiscard]] std::vector<std::string> silent_witnesses() const;
     void review_claims(steady_time now);
     void advance_claims(steady_time now, output& out);
 
@@ -287,12 +292,13 @@ private:
     bool is_intact_ = true;
 
     estate estate_;
-    std::set<std::string> given_up_;  // the absent nodes that `reclaim_quota` has removed
+    std::set<std::string> given_up_;  // the silent nodes that `reclaim_quota` was called for
     stop_state stop_;
     bool is_ledger_changed_ = false;
     steady_time alone_until_;  // the largest time once it has passed
     bool has_data_ = false;
     bool has_heard_peers_ = false;
+    bool has_reported_ready_ = false;
     // The node is ready once this record is durable.
     std::optional<persist_token> ready_at_;
 };

@@ -19,7 +19,8 @@
 // Each start that writes adds its id for ever: about 20 bytes in each field that it changes, and for each key in an or_map of
 // structs or bounded counters. Its count in an or_map of counters takes about 20 bytes, until it is handed off to a peer. That
 // peer adds it to its own count with its next update of the key. A handoff needs the default replica type, and leaves about 60
-// bytes, and 35 in a bounded counter. After a crash, or a stop while no peer runs, the counts stay as they are.
+// bytes. After a crash, or a stop while no peer runs, the counts stay as they are. A start that inherits quota writes to each
+// bounded counter that has some: see "Limits" in docs/replicator.md.
 //
 // Every node holds the whole value in memory, and reads may be stale. Use replication/clustered_map.hpp to spread keys
 // over nodes, and consensus/replicated.hpp for decisions that must be made once. See docs/replicator.md.

@@ -13,7 +13,9 @@
 #include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/detail/call_access.hpp>
 #include <coterie/core/detail/call_front.hpp>
+#include <coterie/core/peer_wait.hpp>
 #include <coterie/replication/detail/replicator/call_objects.hpp>
 #include <coterie/replication/replicator_event.hpp>
 #include <coterie/replication/replicator_options.hpp>
@@ -87,7 +89,7 @@ public:
     /// Takes the quota of a node that has crashed for good or has lost its disk, once all other nodes have responded.
     ///
     /// What that node has spent without telling any of them can then be spent again. A start that responds keeps its quota.
-    /// It waits until SWIM has given the node up, or it is removed as a peer. All other nodes must be peers of this one.
+    /// It waits until the node seems down. No node's claim waits for it afterwards. All other nodes must be peers of this one.
     /// A timeout names the awaited node, and does not undo the claim. The name may be this node's own, for its earlier starts.
     /// Errors: failed, with a reason, if no start of that name is known and this node does not wait for one.
     template <class Token>
@@ -133,9 +135,17 @@ public:
     void add_peer(const std::string& name) {
         self().call([&name](auto& replica, steady_time, auto&) { replica.add_peer(name); });
     }
-    /// Removes a peer. Its updates stay in the value, and it may be added again at any time.
+    /// Removes a peer from this process. Its updates stay in the value, and it may be added again at any time.
+    /// If the host or its SWIM still waits to meet the node, this also calls `host::give_up_on`.
     void remove_peer(const std::string& name) {
         self().call([&name](auto& replica, steady_time, auto&) { replica.remove_peer(name); });
+        auto& node = coterie::detail::call_access::host_of(self());
+        for (const peer_wait& wait : node.waits()) {
+            // The other protocols may go on using a live node that this one is disconnected from.
+            const bool is_unmet = wait.cause == wait_cause::contact &&
+                                  (wait.protocol.empty() || wait.protocol == "members");
+            if (is_unmet && wait.peer == name) node.give_up_on(name);
+        }
     }
 
 private:

@@ -69,8 +69,10 @@ public:
         if (!quorum_.is_reached(replica)) return unexpected(error{.code = call_errc::timed_out});
         const auto update = [&](auto&& change) -> request {
             const auto number = replica.update(change, options_, now, out);
-            if (!number.has_value()) return not_applied(call_errc::failed, number.error());
-            return *number;
+            if (number.has_value()) return *number;
+            const bool lacks_quota = number.error() == crdt::crdt_errc::not_enough_quota;
+            return not_applied(call_errc::failed, number.error(),
+                               lacks_quota ? replica.why_quota_is_withheld() : "");
         };
         if constexpr (ToPeer) {
             const auto to = replica.id_of(peer_);

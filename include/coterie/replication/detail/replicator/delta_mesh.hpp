@@ -28,6 +28,7 @@
 #include <coterie/crdt/anti_entropy.hpp>
 #include <coterie/crdt/detail/delta_exchange.hpp>
 #include <coterie/crdt/lattice.hpp>
+#include <coterie/replication/detail/replicator/ledger.hpp>
 #include <coterie/replication/detail/replicator/mesh_message.hpp>
 #include <coterie/replication/detail/replicator/peer_link.hpp>
 #include <coterie/replication/detail/replicator/shared_state.hpp>
@@ -103,6 +104,13 @@ public:
         return found == links().end() || found->has_left ? nullptr : &*found;
     }
     [[nodiscard]] std::vector<std::string> peers() const;
+    /// Returns whether claims and stops wait for a link. A listed peer that is gone keeps its link, in case that it returns.
+    [[nodiscard]] bool is_present(const link& peer) const {
+        const ledger& handoffs = state().handoffs;
+        // The header of a new start can come before its entry in the ledger.
+        const bool has_returned = peer.has_id() && !handoffs.at(peer.id()).is_gone;
+        return !peer.has_left && (has_returned || !handoffs.is_gone(peer.at));
+    }
     /// Returns the known nodes that are no peers, and their versions.
     [[nodiscard]] const std::map<std::string, std::uint64_t>& absent() const noexcept {
         return absent_;
@@ -129,10 +137,15 @@ public:
 
     /// Asks each peer for all that it has now. Returns: the round that its `synced` reaches when that has arrived.
     std::uint64_t begin_round() noexcept { return wanted_round_ = last_round_ + 1; }
-    /// Returns the peers that have not finished a round, or have not confirmed a position.
+    /// Returns the present peers that have not finished a round, or have not confirmed a position.
     [[nodiscard]] std::vector<std::string> peers_before(std::uint64_t round,
                                                         std::uint64_t position = 0) const;
     [[nodiscard]] bool is_complete() const noexcept { return own_.level == data_level::complete; }
+    /// Takes the present state for the cluster's data.
+    void declare_complete() noexcept {
+        own_.level = data_level::complete;
+        may_be_far_behind_ = false;
+    }
     /// Returns whose state this node needs to have the cluster's data, or an empty text.
     [[nodiscard]] std::string find_awaited() const;
     /// Returns all nodes whose states it needs.

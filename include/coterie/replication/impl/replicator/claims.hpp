@@ -6,7 +6,7 @@
 // A start claims the quota of the last start on its directory, and `reclaim_quota` that of any node. The directory may be a
 // backup, so the claimant must first learn of all that was spent, and of any rival. It waits until each peer has stored the
 // claim, and then fetches all that each has. Every witness, a node that may have acknowledged a decrement, must be among
-// these peers. No timeout ends that wait: only the witness's own leave, or the word of an operator.
+// these peers. No timeout ends that wait: only the witness's own leave, or `reclaim_quota`. The ledger records both for ever.
 
 #include <algorithm>
 #include <cstdint>
@@ -18,7 +18,10 @@
 #include <vector>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
+#include <coterie/core/peer_wait.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/crdt/bounded_counter.hpp>
 #include <coterie/crdt/lattice.hpp>
 #include <coterie/replication/basic_replicator.hpp>
@@ -64,7 +67,7 @@ void replicator<State>::claim_earlier_starts(steady_time now, output& out) {
     for (const causality::replica_id& id : unregistered_starts(name_))
         entries.starts[id].quota = detail::succession::claimed_by(me_);
     for (const causality::replica_id& id : ledger().starts_of(name_))
-        if (ledger().at(id).shares.has_heir() && ledger().at(id).quota.rank == 0)
+        if (ledger().at(id).shares.has_heir() && !ledger().at(id).quota.has_begun())
             entries.starts[id].quota = detail::succession::claimed_by(me_);
     if (!entries.starts.empty()) write_ledger(entries, now, out);
 }
@@ -117,6 +120,23 @@ std::vector<std::string> replicator<State>::absent_witnesses() const {
 }
 
 template <crdt::delta_lattice State>
+std::vector<std::string> replicator<State>::silent_witnesses() const {
+    std::vector<std::string> names = absent_witnesses();
+    for (const link& peer : mesh_.links())
+        if (mesh_.is_present(peer) && peer.seems_down()) names.push_back(peer.at);
+    return names;
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::why_quota_is_withheld() const {
+    if (estate_.claims.empty()) return {};
+    std::string text = "the quota of an earlier start is withheld";
+    for (const std::string& name : silent_witnesses())
+        text += "; " + to_string(peer_wait{.peer = name, .cause = wait_cause::quota_witness});
+    return text;
+}
+
+template <crdt::delta_lattice State>
 std::vector<std::string> replicator<State>::awaited_nodes() const {
     if (estate_.claims.empty()) return {};
     std::vector<std::string> names = absent_witnesses();
@@ -134,10 +154,12 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
     if (estate_.claim_round == 0 && awaited_nodes().empty())
         estate_.claim_round = mesh_.begin_round();
     if (!awaited_nodes().empty()) return;
+    COTERIE_ASSERT(estate_.claim_round > 0 && "a claim is granted after a round, never before");
 
     detail::ledger entries;
     for (const causality::replica_id& id : estate_.claims) {
         const detail::succession claim = ledger().at(id).quota;
+        COTERIE_ASSERT(claim.has_heir() && !claim.is_granted() && "a rival has ended the claim");
         entries.starts[id].quota = claim.granted_to(claim.heir);
     }
     write_ledger(entries, now, out);
@@ -147,23 +169,29 @@ template <crdt::delta_lattice State>
 std::optional<std::string> replicator<State>::reclaim_quota(const std::string& name,
                                                             std::uint64_t round, steady_time now,
                                                             output& out) {
-    if (std::ranges::count(absent_witnesses(), name) > 0) given_up_.insert(name);
+    const bool is_silent = std::ranges::count(silent_witnesses(), name) > 0;
+    if (is_silent) given_up_.insert(name);
+    // A listed peer stays a peer, so that a new node can take its name.
     if (mesh_.find_peer(name) == nullptr) remove_peer(name);
+    if (is_silent && mesh_.find_peer(name) != nullptr) mesh_.give_up_on(name);
     if (has_handed_off()) return "this node is stopping";
-    // Only a response shows that the start of a peer is running, and must be spared.
-    const std::vector<std::string> silent = mesh_.peers_before(round);
-    if (!silent.empty()) return "waits for " + silent.front();
-    // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
-    for (const link& peer : mesh_.links())
-        if (!peer.has_left && !peer.has_id()) return "waits for the upgrade of " + peer.at;
+    for (const link& peer : mesh_.links()) {
+        // Those who are reclaimed at the same time must not wait for each other.
+        if (!mesh_.is_present(peer) || (peer.seems_down() && given_up_.contains(peer.at))) continue;
+        // Only a response shows that the start of a peer is running, and must be spared.
+        if (peer.start.synced.round < round) return "waits for " + peer.at;
+        // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
+        if (!peer.has_id()) return "waits for the upgrade of " + peer.at;
+    }
     if (!has_data_) {
         const std::string source = mesh_.find_awaited();
         return "waits for " + (source.empty() ? "other members to appear" : source);
     }
-    const std::optional<causality::replica_id> running = id_of(name);
+    const std::optional<causality::replica_id> running = is_silent ? std::nullopt : id_of(name);
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
+    if (const auto last = id_of(name); is_silent && last.has_value()) ended.insert(*last);
     if (ended.empty() && !running.has_value()) {
         if (!given_up_.contains(name)) return std::nullopt;
         // The node is a witness without any entry, and the others must learn that it is gone.
@@ -201,12 +229,15 @@ std::vector<quota_holder> replicator<State>::quota_holders(
     for (const auto& [id, start] : ledger().starts)
         if (!start.node.empty()) names[id.id] = start.node;
 
+    const std::vector<std::string> silent = silent_witnesses();
     std::map<std::pair<std::string, bool>, std::uint64_t> sums;
     for (const auto& [id, quota] : counter.quotas()) {
         if (quota == 0) continue;
         const std::string& name = names[ledger().holder_of(id).id];
-        sums[{name, id_of(name) == id}] += quota;
+        sums[{name, id_of(name) == id && std::ranges::count(silent, name) == 0}] += quota;
     }
+    // Even without quota, such a node holds up each claim.
+    for (const std::string& name : silent) sums.try_emplace({name, false}, 0);
     std::vector<quota_holder> holders;
     holders.reserve(sums.size());
     for (const auto& [holder, quota] : sums)

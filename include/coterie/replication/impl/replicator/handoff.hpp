@@ -21,6 +21,7 @@
 #include <utility>
 
 #include <coterie/causality/replica_id.hpp>
+#include <coterie/core/assert.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/detail/bits.hpp>
 #include <coterie/core/host_traits.hpp>
@@ -46,6 +47,7 @@ std::uint64_t replicator<State>::write_ledger(const detail::ledger& entries, ste
 
 template <crdt::delta_lattice State>
 void replicator<State>::renew_id() noexcept {
+    COTERIE_ASSERT(!batch_.has_value() && "the counts of an id are final before it is given up");
     me_.incarnation = coterie::detail::mix64(~me_.incarnation);
     estate_ = {};
 }
@@ -56,6 +58,8 @@ void replicator<State>::advance_handoffs(steady_time now, output& out) {
     if (has_handed_off()) return;
     if (!has_data_ && has_cluster_data()) {
         has_data_ = true;
+        // A member that has found nobody is the whole cluster, and must not await a later one that dies while it joins.
+        if (follows_members_) mesh_.declare_complete();
         claim_earlier_starts(now, out);
     }
     has_heard_peers_ = has_heard_peers_ || (has_data_ && mesh_.peers_before(1).empty());
@@ -70,7 +74,7 @@ void replicator<State>::advance_handoffs(steady_time now, output& out) {
 template <crdt::delta_lattice State>
 void replicator<State>::review_ledger(steady_time now, output& out) {
     // Another node has taken this start for dead, and may use its quota.
-    const bool is_fenced = ledger().at(me_).quota.rank > 0 || ledger().at(me_).is_gone;
+    const bool is_fenced = ledger().at(me_).quota.has_begun() || ledger().at(me_).is_gone;
     if (is_fenced) renew_id();
     if (is_fenced || ledger().is_gone(name_)) return register_start({}, now, out);
 
@@ -86,6 +90,7 @@ void replicator<State>::review_ledger(steady_time now, output& out) {
     }
     // A replica with a fold and without the final counts before it would count an older share twice.
     if (!estate_.shares.empty()) mesh_.relay_all(now);
+    COTERIE_ASSERT(!estate_.shares.contains(me_) && "a fold would count the own share twice");
 
     const auto had_quota_of =
         std::exchange(estate_.quota, ledger().ancestors(me_, &detail::start_record::quota));
@@ -102,6 +107,7 @@ void replicator<State>::collect_quota(const State& news, steady_time now, output
             is_mentioned = is_mentioned || estate_.quota.contains(id);
         });
         if (!is_mentioned) return;
+        COTERIE_ASSERT(!has_handed_off() && "only a running start inherits quota");
         const auto collect = [&](State& value, const causality::replica_id& me) {
             detail::collect_quota(value, news, estate_.quota, me);
         };
@@ -117,6 +123,8 @@ template <crdt::delta_lattice State>
 void replicator<State>::grant_quota(const causality::replica_id& id, const link& heir,
                                     detail::ledger& entries) const {
     if (!inheritance::has_quota) return;
+    COTERIE_ASSERT(heir.accepts_handoff() && heir.id() != id &&
+                   "an heir is another, running start");
     entries.starts[id].quota = detail::succession().granted_to(heir.id());
     // The heir may crash before its own entry arrives, and `reclaim_quota` must find it by its name.
     entries.starts[heir.id()].node = heir.at;
@@ -134,13 +142,13 @@ void replicator<State>::return_to_nodes(steady_time now, output& out) {
         if (!peer.accepts_handoff() || !is_current) continue;
         const causality::replica_id heir = peer.id();
         // A late message can bring back a start that has ended.
-        if (ledger().at(heir).shares.rank > 0 || ledger().at(heir).quota.rank > 0) continue;
+        if (ledger().at(heir).shares.has_begun() || ledger().at(heir).quota.has_begun()) continue;
         auto id = estate_.parked.lower_bound({heir.id, 0});
         for (; id != estate_.parked.end() && id->id == heir.id; ++id) {
             const detail::start_record start = ledger().at(*id);
             entries.starts[*id].shares = start.shares.granted_to(heir);
             const bool is_uncontested =
-                start.quota.rank == 0 || start.quota == detail::succession::claimed_by(heir);
+                !start.quota.has_begun() || start.quota == detail::succession::claimed_by(heir);
             if (is_uncontested) grant_quota(*id, peer, entries);
         }
     }
@@ -201,6 +209,7 @@ std::string replicator<State>::hand_off(const stop_progress& stop, steady_time n
     detail::ledger entries;
     detail::start_record& own = entries.starts[header_.start];
     if (heir != nullptr && has_estate()) {
+        COTERIE_ASSERT(heir->position() >= stop_.position && "an heir has all that it inherits");
         if (!has_handed_off()) own.shares = own.shares.granted_to(heir->id());
         if (stop.is_leaving) grant_quota(header_.start, *heir, entries);
     }

@@ -319,7 +319,7 @@ std::string delta_mesh<State>::find_lagging() const {
     for (const auto& [name, version] : absent_)
         if (version < version_) return name;
     for (const link& p : links())
-        if (!p.has_left && p.start.version < version_) return p.at;
+        if (p.start.version < version_ && is_present(p)) return p.at;
     return {};
 }
 

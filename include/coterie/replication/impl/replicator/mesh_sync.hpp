@@ -96,7 +96,7 @@ std::vector<std::string> delta_mesh<State>::peers_before(std::uint64_t round,
                                                          std::uint64_t position) const {
     std::vector<std::string> names;
     for (const link& p : links())
-        if (!p.has_left && (p.start.synced.round < round || p.position() < position))
+        if ((p.start.synced.round < round || p.position() < position) && is_present(p))
             names.push_back(p.at);
     return names;
 }
@@ -112,7 +112,10 @@ void delta_mesh<State>::note_peer_change() {
 /// Returns the known nodes whose states have not arrived, and are still awaited.
 template <crdt::delta_lattice State>
 std::vector<std::string> delta_mesh<State>::unheard() const {
-    std::vector<std::string> names = peers_before(round_for_level_);
+    std::vector<std::string> names;
+    // A listed peer is awaited even if it has left, because this directory may be a backup from before its return.
+    for (const link& p : links())
+        if (!p.has_left && p.start.synced.round < round_for_level_) names.push_back(p.at);
     for (const auto& [name, version] : absent_) names.push_back(name);
     for (const auto& [name, is_awaited] : seeds_)
         if (is_awaited) names.push_back(name);
@@ -171,9 +174,8 @@ void delta_mesh<State>::review_level() {
     const bool is_mesh_heard =
         lowest >= data_level::heard_all && std::ranges::all_of(links(), knows_same_nodes);
     const auto next = static_cast<data_level>(static_cast<int>(lowest) + 1);
-    own_.level =
-        has_complete_peer || is_mesh_heard ? data_level::complete : std::max(own_.level, next);
-    if (is_complete()) may_be_far_behind_ = false;
+    own_.level = std::max(own_.level, next);
+    if (is_complete() || has_complete_peer || is_mesh_heard) declare_complete();
 }
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -149,6 +149,8 @@ std::shared_ptr<const State> replicator<State>::announce(State delta, output& ou
 /// node's updates than its disk has, and a witness is stored before it gets any.
 template <crdt::delta_lattice State>
 void replicator<State>::pass_messages(output& out) {
+    COTERIE_ASSERT((from_mesh_.messages.empty() || !batch_.has_value()) &&
+                   "a state that is sent has no update without a record");
     if (log_.has_value() && log_->header() != header_) store(shared(), out);
     for (auto& m : from_mesh_.messages) {
         m.after = last_token();
@@ -227,19 +229,22 @@ bool replicator<State>::has_cluster_data() const {
 template <crdt::delta_lattice State>
 bool replicator<State>::is_claim_about_to_end() const {
     if (estate_.claims.empty() || !absent_witnesses().empty()) return false;
-    const auto responds = [](const link& p) {
-        return p.has_left || !(p.is_refusing() || p.seems_down());
+    const auto responds = [this](const link& p) {
+        return !mesh_.is_present(p) || !(p.is_refusing() || p.seems_down());
     };
     return std::ranges::all_of(mesh_.links(), responds);
 }
 
 template <crdt::delta_lattice State>
 std::string replicator<State>::why_not_ready(steady_time /*since*/, steady_time now, output& out) {
+    // A node that joins later, and perhaps dies, must not take a serving node out of service.
+    if (has_reported_ready_) return {};
     const std::string awaited = mesh_.find_awaited();
     if (!awaited.empty()) return "waits for the state of " + awaited + ", or for remove_peer";
     advance_handoffs(now, out);
     // The first node of a cluster need not wait until it is sure to be alone.
-    if (!has_data_ || is_ready()) return {};
+    has_reported_ready_ = !has_data_ || is_ready();
+    if (has_reported_ready_) return {};
     return ready_at_.has_value() ? "the state is not stored yet"
                                  : "its claim to quota has not reached all peers";
 }
@@ -247,16 +252,20 @@ std::string replicator<State>::why_not_ready(steady_time /*since*/, steady_time 
 template <crdt::delta_lattice State>
 std::vector<peer_wait> replicator<State>::waits(steady_time /*now*/) const {
     std::vector<peer_wait> all = mesh_.waits();
-    if (!all.empty()) return all;
-    for (const std::string& name : awaited_nodes())
+    if (!all.empty() || estate_.claims.empty()) return all;
+    for (const std::string& name : silent_witnesses())
         all.push_back({.peer = name, .cause = wait_cause::quota_witness});
+    if (!all.empty()) return all;
+    // Nobody must be told to reclaim the quota of a node that responds.
+    for (const std::string& name : awaited_nodes())
+        all.push_back({.peer = name, .cause = wait_cause::catching_up});
     return all;
 }
 
 template <crdt::delta_lattice State>
 std::size_t replicator<State>::replicas_read(std::uint64_t round) const {
     // A node that is not ready may be empty, and proves nothing.
-    std::size_t count = mesh_.find_awaited().empty() ? 1 : 0;
+    std::size_t count = has_reported_ready_ || mesh_.find_awaited().empty() ? 1 : 0;
     for (const link& peer : mesh_.links()) {
         const detail::round_response& synced = peer.start.synced;
         if (synced.round >= round && synced.level == detail::data_level::complete) ++count;
