@@ -118,7 +118,9 @@ TEST_CASE("a leader that has lost its disk neither overwrites nor continues the 
 }
 
 // The loss is the documented limit: a restarted follower does not know which of its entries were committed.
-TEST_CASE("a stale node that is promoted without a failover overwrites restarted followers") {
+TEST_CASE(
+    "a stale node that is promoted without a failover overwrites the last entries of crashed "
+    "followers") {
     auto c = three_with({"x"});
     c.set_keeps_applied(false);
     c.isolate("c");
@@ -152,17 +154,21 @@ TEST_CASE("a failover that counts an older copy of a disk loses an acknowledged 
     CHECK(c.events(leader, kind::log_reverted).empty());
 }
 
-TEST_CASE("followers report what they discard for an asynchronous leader that has lost its disk") {
+TEST_CASE("followers that accept the loss report what they discard for an empty leader") {
     auto c = three_with({"x", "y"}, {.mode = shipping_mode::asynchronous});
     c.lose_disk("a");
     REQUIRE(c.lead("a", 2).has_value());
+    c.save_snapshot("b");
+    for (const char* name : {"b", "c"})
+        REQUIRE(
+            c.call(name, [](auto& n, auto now, auto& out) { return n.accept_loss(2, now, out); }));
     write(c, "a", {"p"});
     for (const char* name : {"b", "c"}) {
         CHECK(c.state(name) == strings{"p"});
         CHECK(c.events(name, kind::discarded).at(0).first == 1);
         CHECK(c.events(name, kind::discarded).at(0).index == 3);
-        CHECK(c.events(name, kind::state_lost).size() == 1);
     }
+    CHECK(c.events("c", kind::state_lost).size() == 1);
 }
 
 // This is the documented limit. Only the `cluster` number tells such leaders from the follower's own.

@@ -3,6 +3,8 @@
 
 // One run of `leader_follower` under the actions of operators. A controller follows docs/leader_follower.md, and reaches
 // every node that is up, whatever the network does. A client writes to every node that believes that it leads.
+//
+// With permanent faults, the controller cannot reach the nodes that have them, but the client can.
 
 #include <algorithm>
 #include <chrono>
@@ -30,16 +32,19 @@
 #include <coterie/sim/draw_script.hpp>
 #include <coterie/sim/fault.hpp>
 #include <coterie/sim/fault_kind.hpp>
+#include <coterie/sim/fault_script.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/node.hpp>
+#include <coterie/sim/permanent_faults.hpp>
 #include <coterie/sim/world.hpp>
 
 namespace coterie::test {
 
 class operated_shipping {
 public:
-    explicit operated_shipping(std::uint64_t seed) : random_(seed, "operators"), world_(seed) {
+    explicit operated_shipping(std::uint64_t seed, bool has_permanent_faults = false)
+        : random_(seed, "operators"), has_permanent_faults_(has_permanent_faults), world_(seed) {
         if (is_careless_) late_ = founders_.back();
         for (const std::string& name : founders_)
             network_.add(name, [this](host& node) { run_node(node); });
@@ -50,7 +55,11 @@ public:
     /// Returns: what was wrong, or an empty text.
     std::string run() {
         const sim::nemesis_profile profile = draw_profile();
-        sim::run_script(world_, sim::draw_script(profile, founders_, world_.random("faults")));
+        sim::fault_script script = sim::draw_script(profile, founders_, world_.random("faults"));
+        if (has_permanent_faults_)
+            sim::add_permanent_faults(script, profile.duration, founders_,
+                                      world_.random("for good"));
+        sim::run_script(world_, std::move(script));
         promote(founders_.front());
         while (world_.now() < steady_time(profile.duration)) step();
         start_late_node();
@@ -109,6 +118,7 @@ private:
             return nullptr;
         return world_.program<sim::host>(machine(name).id())->find<protocol>("log");
     }
+    [[nodiscard]] bool is_working(const std::string& name) const { return !faulty_.contains(name); }
     bool leads(const std::string& name) {
         return log_on(name) != nullptr && log_on(name)->protocol().is_leader();
     }
@@ -185,8 +195,10 @@ private:
         for (const std::string& name : operators_.members()) {
             if (!leads(name)) continue;
             const std::uint64_t number = ++written_;
-            log_on(name)->append(encode(number), seconds(2), [this, number](const auto& index) {
-                if (index.has_value()) acknowledged_.push_back(number);
+            log_on(name)->append(encode(number), seconds(2), [=, this](const auto& index) {
+                // An asynchronous leader acknowledges writes although it is cut off.
+                const bool is_doomed = mode_ == mode::asynchronous && !is_working(name);
+                if (index.has_value() && !is_doomed) acknowledged_.push_back(number);
             });
         }
         control();
@@ -232,10 +244,14 @@ private:
     void fence() {
         std::size_t needed = members_.size() - tolerated_;
         if (mode_ == mode::synchronous) needed = 1;
-        if (mode_ == mode::asynchronous) needed = members_.size() - members_.count(handed_over_);
+        const auto may_be_asked = [this](const std::string& name) {
+            return name != handed_over_ && is_working(name);
+        };
+        if (mode_ == mode::asynchronous)
+            needed = static_cast<std::size_t>(std::ranges::count_if(members_, may_be_asked));
         name_set asked;
         for (const std::string& name : members_)
-            if (!excluded_.contains(name) && name != handed_over_ && log_on(name) != nullptr)
+            if (!excluded_.contains(name) && may_be_asked(name) && log_on(name) != nullptr)
                 asked.insert(name);
         if (asked.size() < needed) return;
         while (asked.size() > needed)
@@ -250,7 +266,7 @@ private:
     void promote(const std::string& name) {
         asked_.clear();
         if (log_on(name) == nullptr) return;
-        leader_ = name;
+        leader_ = last_leader_ = name;
         handed_over_.clear();
         is_removal_led_ = !removed_.empty() && removed_ != name;
         log_on(name)->call([&](protocol& p, steady_time now, auto& out) {
@@ -286,7 +302,7 @@ private:
         }
         for (const std::string& name : std::vector(members_.begin(), members_.end())) {
             const bool is_listed = std::ranges::count(log.protocol().members(), name) > 0;
-            if (name == removed_ || (is_eligible(name) && is_listed)) continue;
+            if (name == removed_ || !is_working(name) || (is_eligible(name) && is_listed)) continue;
             if (admitted_.insert(name).second)
                 log.call([&](auto& p, auto now, auto& out) { (void)p.admit(name, now, out); });
         }
@@ -308,22 +324,55 @@ private:
         using enum sim::fault_kind;
         if (f.kind <= downgrade || f.kind == disk_copy) return true;
         start_late_node();
+        if (f.kind == keep_down || f.kind == keep_isolated || f.kind == keep_deaf)
+            return begin_permanent_fault(f.node);
+        // A node that is being added counts in n and cannot be asked, like one that has lost its disk.
+        if (count_faulty() > 0 && is_working(f.node) && !may_lose_another()) return false;
         if (f.kind == scale_up) return true;
-        if (f.kind == backup) return excluded_.empty() && operators_.unfinished().empty();
+        if (f.kind == backup)
+            return count_faulty() == 0 && excluded_.empty() && operators_.unfinished().empty();
         if (f.kind == restore) return begin_restore();
-        const auto is_other = [&](const auto& name) { return name != f.node && is_eligible(name); };
+        const auto is_other = [&](const auto& name) {
+            return name != f.node && is_eligible(name) && is_working(name);
+        };
         const auto others = static_cast<std::size_t>(std::ranges::count_if(members_, is_other));
         // A removal ends with an acknowledged entry.
         const bool needs_followers = f.kind == replace && mode_ == mode::semi_synchronous;
         if (others <= (needs_followers ? tolerated_ : 0)) return false;
         if (f.kind == scale_down)
-            return members_.size() > tolerated_ + 2 && operators_.unfinished().empty();
+            return members_.size() - count_faulty() > tolerated_ + 2 &&
+                   operators_.unfinished().empty();
         exclude(f.node);
         if (f.kind != disk_empty || !is_careless_) return true;
         // The disk is lost in a power failure, after which no node knows what was committed.
         if (one_in(2))
             for (const std::string& name : members_) reboot(name);
         wrongly_promoted_.insert(f.node);
+        return true;
+    }
+    [[nodiscard]] std::size_t count_faulty() const {
+        return operators_.members().size() - operators_.working_members().size();
+    }
+    /// A semi-synchronous failover needs n - k members, and its leader k followers.
+    [[nodiscard]] bool may_lose_another() const {
+        if (!operators_.unfinished().empty()) return false;
+        const auto counts = [this](const auto& name) {
+            return is_eligible(name) && is_working(name);
+        };
+        const auto left = static_cast<std::size_t>(std::ranges::count_if(members_, counts));
+        if (mode_ != mode::semi_synchronous) return left > 1;
+        return left > tolerated_ + 1 && left + tolerated_ > members_.size();
+    }
+    bool begin_permanent_fault(const std::string& name) {
+        // A new cluster needs all its members once.
+        if (acknowledged_.empty() || !may_lose_another()) return false;
+        faulty_.insert(name);
+        // A leader that has stopped may have shipped its log to this node alone, so the next failover asks it too.
+        handed_over_.clear();
+        // The end of an asynchronous log may be on its last leader alone.
+        if (mode_ == mode::asynchronous && name == last_leader_) excused_ = acknowledged_.size();
+        if (mode_ == mode::synchronous) exclude(name);
+        if (name == leader_ || asked_.contains(name)) begin_epoch();
         return true;
     }
     bool begin_restore() {
@@ -360,7 +409,8 @@ private:
             const bool hands_over = mode_ == mode::asynchronous && leads(node.name());
             serving_.erase(node.name());
             auto then = [=, this, &node, ended = std::move(done)](bool is_clean) mutable {
-                if (hands_over && is_clean && leader_ == node.name()) handed_over_ = leader_;
+                if (hands_over && is_clean && leader_ == node.name() && faulty_.empty())
+                    handed_over_ = leader_;
                 ended(is_clean);
             };
             sim::host& running = *world_.program<sim::host>(node.id());
@@ -390,8 +440,10 @@ private:
     // --- the checks --------------------------------------------------------------------------------
 
     bool is_healthy() {
-        const auto serves = [this](const std::string& name) { return log_on(name) != nullptr; };
-        return operators_.unfinished().empty() && excluded_.empty() &&
+        const auto serves = [this](const std::string& name) {
+            return !is_working(name) || log_on(name) != nullptr;
+        };
+        return operators_.unfinished().empty() && std::ranges::includes(faulty_, excluded_) &&
                is_progressing(milliseconds(200)) && std::ranges::all_of(members_, serves);
     }
     std::string statuses() {
@@ -407,6 +459,7 @@ private:
         world_.run_for(seconds(1));
         std::size_t ready = 0;
         operators_.for_each_host([&](sim::host& node) {
+            if (!is_working(node.name())) return;
             node.wait_until_ready(seconds(1), [&](const auto& result) {
                 if (result.has_value()) ++ready;
             });
@@ -415,14 +468,17 @@ private:
 
         const numbers& state = states_[leader_];
         const std::set<std::uint64_t> kept(state.begin(), state.end());
-        for (const std::uint64_t number : acknowledged_)
+        for (const std::uint64_t number : std::span(acknowledged_).subspan(excused_))
             if (!kept.contains(number)) return "lost write " + std::to_string(number) + statuses();
         for (const std::string& name : members_)
-            if (states_[name] != state) return name + " has another state" + statuses();
-        return ready == members_.size() ? "" : "a member is not ready" + statuses();
+            if (is_working(name) && states_[name] != state)
+                return name + " has another state" + statuses();
+        return ready == members_.size() - count_faulty() ? ""
+                                                         : "a member is not ready" + statuses();
     }
 
     rng random_;
+    bool has_permanent_faults_;
     mode mode_ = draw_mode();
     std::size_t tolerated_ = one_in(3) ? 2 : 1;  // disks that may be lost at once
     std::vector<std::string> founders_ = draw_founders();
@@ -432,6 +488,7 @@ private:
     name_set wrongly_promoted_;
 
     name_set members_{founders_.begin(), founders_.end()};
+    name_set faulty_;  // for good
     name_set serving_;
     name_set excluded_;  // from failovers
     name_set admitted_;  // in this epoch, and since their exclusion
@@ -441,12 +498,14 @@ private:
     steady_time epoch_at_;
     steady_time progress_at_;
     std::string leader_;
+    std::string last_leader_;
     std::string handed_over_;  // an asynchronous leader whose stop has succeeded
     std::string removed_;
     bool is_removal_led_ = false;  // The leader has begun its epoch without `removed_`.
 
     std::uint64_t written_ = 0;
     numbers acknowledged_;
+    std::size_t excused_ = 0;  // So many of them may be lost.
     std::map<std::string, numbers> states_;
     std::map<std::string, sim::disk> backup_;
     numbers backed_up_;

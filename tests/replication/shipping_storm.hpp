@@ -342,7 +342,16 @@ private:
             return true;
         });
         if (leads) leader_ = name;
+        if (leads && epoch_ % 2 == 0) accept_empty_leader();
         return leads;
+    }
+    void accept_empty_leader() {
+        const auto accept = [this](auto& n, steady_time now, auto& out) {
+            return n.accept_loss(c_[leader_].epoch(), now, out).has_value();
+        };
+        for (const std::string& name : c_.members())
+            if (options_.mode == shipping_mode::asynchronous && is_up(name) && is_up(leader_))
+                c_.call(name, accept);
     }
     // The outside drops a node that counts, or admits one that does not.
     void change_sync(const std::string& name) {
@@ -456,6 +465,7 @@ private:
             c_.run(seconds(5));
         }
         if (!has_leader()) return c_.fault("nobody leads");
+        accept_empty_leader();
         // A cluster that was founded without a member does not overwrite the log that this one had begun.
         for (const std::string& name : c_.members()) {
             const std::uint64_t first = c_[name].log().epoch_at(1);

@@ -82,6 +82,9 @@ public:
     /// In synchronous mode, `in_sync` waits until all members that are not dropped have stored the new list. In semi-synchronous
     /// mode, a follower that has lost entries also counts again once k other followers, or all others, have accepted the leader.
     result<void> admit(const std::string& node, steady_time now, output& out);
+    /// Lets this asynchronous follower discard its whole log for the leader of `epoch`, which has begun with an empty one.
+    /// It holds until the next call or restart. Errors: outdated; other_mode, in which such a follower has to be wiped.
+    result<void> accept_loss(std::uint64_t epoch, steady_time now, output& out);
     /// Sets the nodes that get the log when this node leads the next time. Call it just before `lead`, which stores the
     /// list and sends it to them. Until then a restart or the list of a later leader replaces it, and `admit` extends it.
     void set_members(std::vector<std::string> members) {
@@ -168,7 +171,7 @@ public:
     }
     /// Ships a leader's log during `host::stop` and `host::leave`. See `stop_progress`. It fails if no follower has all
     /// acknowledged entries. A leave also fails if this process has led without shipping them, or has rejected a leader
-    /// that lacks them.
+    /// that lacks them. Its last stage stores the commit index.
     std::string continue_stop(const stop_progress& stop, steady_time now, output& out);
     /// Fails the leave of a node with a log, unless it has a list of `members()` that lacks it.
     [[nodiscard]] bool is_still_member() const {
@@ -179,6 +182,7 @@ public:
     /// to commit, and a follower when it hears from the leader. Both must have applied all that the leader reports as committed.
     std::string why_not_ready(steady_time since, steady_time now, output& out) const;
     /// See `host::waits`. It lists a silent leader, or the followers without which a leader acknowledges nothing.
+    /// A follower lists a leader that it rejects, and an asynchronous leader the followers that reject it.
     [[nodiscard]] std::vector<peer_wait> waits(steady_time now) const;
     /// See `member_protocol`.
     std::optional<std::vector<std::string>> take_changed_members() {
@@ -265,6 +269,12 @@ private:
     void tell_joined(output& out) const;
     void step_down(std::uint64_t epoch, output& out);
     void write_entries(std::uint64_t after, output& out);
+    /// Returns the last entry that this node knows to be committed, also from before its start.
+    [[nodiscard]] std::uint64_t known_commit() const noexcept {
+        return std::max(commit_, recovered_commit_);
+    }
+    [[nodiscard]] bool has_commit_to_store() const noexcept;
+    void store_commit_at_stop(output& out);
     void note_length(output& out);
     [[nodiscard]] follower* find(std::string_view name) noexcept;
     [[nodiscard]] result<void> check_message(const std::string& from, const message& m) const;
@@ -288,6 +298,8 @@ private:
     // Clusters and disks of peers.
     [[nodiscard]] bool is_foreign(const message& m) const noexcept;
     [[nodiscard]] bool lacks_committed(const message& m) const noexcept;
+    [[nodiscard]] bool has_begun_empty(const message& m) const noexcept;
+    [[nodiscard]] std::vector<std::string> rejecting_followers() const;
     void turn_away(const std::string& from, const message& m, steady_time now, output& out);
     bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
     void take_reverted(follower& f, output& out);
@@ -345,6 +357,9 @@ private:
     shipping_members members_;
     std::uint64_t saved_ =
         0;  // the last entry that the snapshot on disk holds: the log never changes before it
+    // The commit index that the records had at the start. It only guards entries, so that they are applied once a leader says so.
+    std::uint64_t recovered_commit_ = 0;
+    std::uint64_t stored_commit_ = 0;
     persist_token last_token_ = 0;
     persist_token durable_token_ = 0;
     persist_token epoch_token_ = 0;      // of the record that has brought the epoch
@@ -358,8 +373,10 @@ private:
     // A leader's own, and on a follower those of the leader's last message.
     std::uint64_t tag_ = 0;
     std::uint64_t sequence_ = 0;
-    std::uint64_t refused_tag_ = 0;     // The leader with this tag lacks committed entries.
-    std::uint64_t untagged_epoch_ = 0;  // of the leader that was asked for a tag
+    std::uint64_t refused_tag_ = 0;             // The leader with this tag lacks committed entries.
+    std::optional<peer_wait> rejected_leader_;  // until a leader is accepted
+    std::uint64_t accepted_epoch_ = 0;          // see accept_loss
+    std::uint64_t untagged_epoch_ = 0;          // of the leader that was asked for a tag
     bool sender_has_tags_ = false;  // The sender of the present message runs a release with tags.
     // NOLINTBEGIN(readability-redundant-member-init): or g++ warns where one is left out
     steady_time untagged_from_{};  // when its messages are accepted without one
@@ -371,6 +388,8 @@ private:
     steady_time leader_heard_at_ = steady_time::min();
     bool may_have_only_copy_ = false;  // It has not shipped its entries, or a leader lacks them.
     bool stops_as_leader_ = false;
+    bool has_stored_at_stop_ = false;
+    std::uint64_t commit_sent_at_stop_ = 0;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;  // the state holds entries that were discarded, or was unreadable
     bool is_unreadable_ = false;  // This node's own snapshot could not be loaded.

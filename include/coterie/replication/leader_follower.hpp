@@ -31,7 +31,8 @@
 //
 // `lead` generates a tag for its epoch, which the log stores and messages carry. A node rejects a leader with `other_cluster` if
 // their `cluster` numbers differ, or if their logs have different tags for one epoch. Unless the mode is asynchronous, it also
-// does so if their logs begin in different epochs, as when the leader was promoted with an empty disk.
+// does so if their logs begin in different epochs, or if the leader lacks an entry that the node knows to be committed. An
+// asynchronous follower with commands rejects only a leader that has begun with an empty log, until you call `accept_loss`.
 //
 // If the nodes should elect the leader themselves, take consensus/raft.hpp.
 

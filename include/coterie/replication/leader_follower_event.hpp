@@ -30,7 +30,7 @@ enum class leader_follower_errc : std::uint8_t {
     no_state,
     /// The leader sends nothing to a node of this name. To do: correct the name, or call `admit` first.
     unknown_node,
-    /// Only a synchronous leader, or one that founds a cluster, has this call. To do: leave it out.
+    /// The call is not for this `shipping_mode`. To do: leave it out.
     other_mode,
     /// A message comes from another cluster. To do: correct the addresses or `cluster`, or empty the wrong node's disk.
     other_cluster,
@@ -50,7 +50,7 @@ enum class leader_follower_errc : std::uint8_t {
         case leader_follower_errc::no_state:
             return "the state holds discarded entries or is not loaded";
         case leader_follower_errc::unknown_node: return "no follower of this name";
-        case leader_follower_errc::other_mode: return "only in synchronous mode";
+        case leader_follower_errc::other_mode: return "not in this mode";
         case leader_follower_errc::other_cluster: return "message from another cluster";
         case leader_follower_errc::contradiction: return "protocol violation";
         case leader_follower_errc::behind: return "this node lacks acknowledged entries";

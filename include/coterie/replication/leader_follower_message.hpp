@@ -84,7 +84,8 @@ struct shipping_record {
     std::uint64_t epoch = 0;
     epoch_log entries;
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns where it is left out
-    shipping_members members{};  ///< replace the stored members, unless they have no names
+    shipping_members members{};   ///< replace the stored members, unless they have no names
+    std::uint64_t committed = 0;  ///< a new commit index, or 0
 
     friend bool operator==(const shipping_record&, const shipping_record&) = default;
 };
@@ -107,6 +108,8 @@ namespace detail {
 
 /// In a record or snapshot, this number in place of the epoch announces members. No epoch is so high.
 inline constexpr std::uint64_t members_marker = max_log_number + 1;
+/// At the beginning of a record, this one announces a commit index.
+inline constexpr std::uint64_t commit_marker = max_log_number + 2;
 
 /// Encodes the beginning of a record or snapshot.
 void encode_members_and_epoch(writer& w, const auto& x) {
@@ -257,13 +260,23 @@ struct coterie::codec<coterie::replication::shipping_record> {
     using record = coterie::replication::shipping_record;
 
     static void encode(writer& w, const record& x) {
+        if (x.committed != 0) {
+            w.varint(coterie::replication::detail::commit_marker);
+            w.varint(x.committed);
+        }
         coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
     static expected<record, decode_error> decode(reader& r) {
         record x;
+        if (reader(r).varint() == coterie::replication::detail::commit_marker) {
+            (void)r.varint();
+            x.committed = r.varint();
+            if (x.committed == 0) return r.fail(decode_errc::invalid_value);
+        }
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.entries = r.value<coterie::replication::epoch_log>();
+        if (x.committed > x.entries.last()) (void)r.fail(decode_errc::invalid_value);
         return r.result(std::move(x));
     }
 };
@@ -293,10 +306,17 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
     }
 };
 
+/// Version 4 of a record has a commit index.
 template <>
 struct coterie::versioned_codec<coterie::replication::shipping_record>
     : replication::detail::tagged_versions<replication::shipping_record,
-                                           &replication::shipping_record::entries> {};
+                                           &replication::shipping_record::entries> {
+    static constexpr std::uint8_t newest = 4;
+
+    static std::uint8_t version_of(const replication::shipping_record& x) noexcept {
+        return x.committed != 0 ? newest : tagged_versions::version_of(x);
+    }
+};
 
 template <>
 struct coterie::versioned_codec<coterie::replication::shipping_snapshot>

@@ -31,6 +31,7 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
     // A correct failover never chooses such a node. The others would discard acknowledged entries.
     if (options_.mode != shipping_mode::asynchronous && log_.last() < leader_commit_)
         return no(error::behind);
+    rejected_leader_.reset();
     if (is_leader_) step_down(epoch, out);
     if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;

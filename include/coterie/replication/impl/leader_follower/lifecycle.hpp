@@ -18,6 +18,7 @@
 #include <coterie/core/host_traits.hpp>
 #include <coterie/core/peer_wait.hpp>
 #include <coterie/core/protocol.hpp>
+#include <coterie/core/text.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_event.hpp>
@@ -134,6 +135,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.epoch > epoch_) join(m.epoch, is_from_leader ? from : std::string(), out);
     if (is_from_leader) {
         leader_ = from;
+        rejected_leader_.reset();
         tag_ = m.tag;
         sequence_ = m.sequence;
         if (m.kind == shipping_kind::append) leader_heard_at_ = now;
@@ -190,8 +192,10 @@ bool basic_leader_follower<M>::has_only_copy(bool with_earlier_epochs) const noe
 
 template <class M>
 std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, steady_time now,
-                                                    output& /*out*/) {
+                                                    output& out) {
     if (!stop_began_.has_value()) stop_began_ = now;
+    // The host ends the stop only when the record is durable.
+    if (stop.stage == stop_stage::departing) store_commit_at_stop(out);
     if (!followers_.empty()) stops_as_leader_ = true;
     const auto waits_for = [&](steady_time heard_at) {
         return stop.stage != stop_stage::departing &&
@@ -201,6 +205,9 @@ std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, s
         const bool lags = is_founding_ ? f.answered == 0 : f.matched < log_.last();
         if (lags && waits_for(f.heard_at)) return f.name + " lacks entries";
     }
+    // No further heartbeat may take the last commit index to the followers, which store it at their own stops.
+    if (is_leader_ && commit_ > std::exchange(commit_sent_at_stop_, commit_))
+        for (follower& f : followers_) send_heartbeat(f, out);
     const bool is_only_copy = is_leader_ ? has_only_copy(stop.is_leaving) : may_have_only_copy_;
     if (is_only_copy && (stop.is_leaving || stops_as_leader_))
         return "no peer is known to have the log up to entry " + std::to_string(log_.last());
@@ -231,7 +238,7 @@ template <class M>
 std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
     const steady_time since = now - std::min(options_.answer_timeout, now.time_since_epoch());
     if (leader_.empty() || (!is_leader_ && leader_heard_at_ < since))
-        return {{.peer = leader_, .cause = wait_cause::leader}};
+        return {rejected_leader_.value_or(peer_wait{.peer = leader_, .cause = wait_cause::leader})};
     std::vector<peer_wait> all;
     if (const std::string name = awaited_follower(); !name.empty()) {
         all.push_back(
@@ -239,6 +246,9 @@ std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
     } else if (const auto missing = missing_followers(since)) {
         for (const std::string& silent : *missing)
             all.push_back({.peer = silent, .cause = wait_cause::quorum});
+    } else {
+        for (const std::string& rejecting : rejecting_followers())
+            all.push_back({.peer = rejecting, .cause = wait_cause::other_cluster});
     }
     for (peer_wait& wait : all)
         if (std::ranges::find(followers_, wait.peer, &follower::name)->is_foreign)
@@ -249,6 +259,8 @@ std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
 template <class M>
 std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_time /*now*/,
                                                     output& /*out*/) const {
+    if (!is_leader_ && leader_heard_at_ < since && rejected_leader_.has_value())
+        return to_string(*rejected_leader_);
     if (leader_.empty()) return "no leader is known";
     if (is_founding_) return awaited_follower() + " has not confirmed that the cluster is new";
     if (!is_leader_ && leader_heard_at_ < since) return "the leader " + leader_ + " is silent";
@@ -257,6 +269,8 @@ std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_ti
         for (const std::string& name : *missing) text += "; waiting for " + name;
         return text;
     }
+    if (const std::vector<std::string> names = rejecting_followers(); !names.empty())
+        return names.front() + " has another log, and rejects this leader";
     // A new leader knows what is committed only after it has committed an entry of its own.
     if (log_.epoch_at(commit_) != epoch_ || (!is_leader_ && commit_ < leader_commit_))
         return "waiting for the committed entries of the leader " + leader_;

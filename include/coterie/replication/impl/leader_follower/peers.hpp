@@ -10,8 +10,10 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <coterie/core/clock.hpp>
+#include <coterie/core/peer_wait.hpp>
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
@@ -34,11 +36,42 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     for (const epoch_start& start : m.entries.starts())
         if (differs(start)) return true;
     if (lacks_committed(m)) return true;
+    if (options_.mode == shipping_mode::asynchronous) return has_begun_empty(m);
     // The logs may share no epoch. Unless the mode is asynchronous, a cluster has only one first entry (see
     // found_cluster). An earlier leader may lack it, but then it has committed nothing.
     const std::uint64_t first = log_.epoch_at(1);
-    return options_.mode != shipping_mode::asynchronous && m.origin.index == 1 && first != 0 &&
-           first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
+    return m.origin.index == 1 && first != 0 && first != m.origin.epoch &&
+           (m.epoch >= epoch_ || m.index > 0);
+}
+
+// An asynchronous failover may lose the end of the log, but a leader that has lost its disk would erase all of it. Its log
+// begins in a later epoch than this one, and so does that of each successor that has followed it.
+template <class M>
+bool basic_leader_follower<M>::has_begun_empty(const message& m) const noexcept {
+    const bool has_commands = log_.last() > log_.starts().size();
+    const std::uint64_t first = log_.starts().empty() ? 0 : log_.starts().front().epoch;
+    return has_commands && m.origin.index == 1 && m.origin.epoch > first && m.epoch >= epoch_ &&
+           m.epoch != accepted_epoch_;
+}
+
+template <class M>
+auto basic_leader_follower<M>::accept_loss(std::uint64_t epoch, steady_time /*now*/,
+                                           output& /*out*/) -> result<void> {
+    if (options_.mode != shipping_mode::asynchronous) return no(error::other_mode);
+    if (epoch < epoch_) return no(error::outdated);
+    accepted_epoch_ = epoch;
+    return {};
+}
+
+// Returns the followers that reject this leader, unless another one has accepted it.
+template <class M>
+std::vector<std::string> basic_leader_follower<M>::rejecting_followers() const {
+    std::vector<std::string> names;
+    for (const follower& f : followers_) {
+        if (f.is_foreign) names.push_back(f.name);
+        if (!f.is_foreign && f.matched > 0) return {};
+    }
+    return names;
 }
 
 // A leader that lacks a committed entry was promoted while it was dropped or not in sync. A refusal keeps the entry
@@ -50,9 +83,10 @@ bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept 
     if (m.tag != 0 && m.tag == refused_tag_) return true;
     for (const epoch_start& start : m.entries.starts()) {
         const std::uint64_t own = log_.epoch_at(start.index);
-        if (start.index <= commit_ && own != 0 && own != start.epoch) return true;
+        if (start.index <= known_commit() && own != 0 && own != start.epoch) return true;
     }
-    return false;
+    // An old leader may have so many entries of its earlier epoch that none of its starts is among the committed ones.
+    return log_.common_with(m.entries) < std::min(known_commit(), m.entries.last());
 }
 
 template <class M>
@@ -60,12 +94,19 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
                                          output& out) {
     if (m.tag != 0 && lacks_committed(m)) refused_tag_ = m.tag;
     if (m.origin.tag != 0 && m.cluster == identity_.cluster) may_have_only_copy_ = true;
-    // Version 1 has no `other_cluster`, but any response shows the leader this node's `cluster`.
+    // Version 1 has no `other_cluster`. But any response shows the leader this node's `cluster`, and its host that it reads tags.
     if (m.origin.tag != 0)
         send(from, shipping_kind::other_cluster, out).tag = m.tag;
-    else if (m.kind == shipping_kind::append && m.cluster != identity_.cluster)
+    else if (m.kind == shipping_kind::append)
         (void)send(from, shipping_kind::state_answer, out);
     follower* const f = find(from);
+    if (!is_leader_ && m.origin.tag != 0 && m.epoch >= epoch_) {
+        const bool is_behind =
+            m.cluster == identity_.cluster && (lacks_committed(m) || has_begun_empty(m));
+        rejected_leader_ = {
+            .peer = from,
+            .cause = is_behind ? wait_cause::log_reverted : wait_cause::other_cluster};
+    }
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
         if (m.tag != tag_) return;

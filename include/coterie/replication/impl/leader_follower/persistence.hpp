@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host_traits.hpp>
@@ -13,10 +14,24 @@
 #include <coterie/replication/basic_leader_follower.hpp>
 #include <coterie/replication/epoch_log.hpp>
 #include <coterie/replication/leader_follower_message.hpp>
+#include <coterie/replication/leader_follower_options.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-// Writes the epoch, and the entries after one.
+// An asynchronous leader commits entries that its successor may lack, so such an index guards nothing.
+template <class M>
+bool basic_leader_follower<M>::has_commit_to_store() const noexcept {
+    return options_.mode != shipping_mode::asynchronous && known_commit() > stored_commit_;
+}
+
+// The last entries have no next record to carry their commit index. It is written once, so that a busy follower can stop.
+template <class M>
+void basic_leader_follower<M>::store_commit_at_stop(output& out) {
+    if (!has_commit_to_store() || std::exchange(has_stored_at_stop_, true)) return;
+    write_entries(log_.last(), out);
+}
+
+// Writes the epoch, the entries after one, and a new commit index, which thus needs no sync of its own.
 template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
     if (is_founding_) {
@@ -47,6 +62,8 @@ void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
             {.token = ++last_token_,
              .record = {.epoch = epoch_, .entries = log_.part(after, log_.last())}});
     }
+    if (!is_covered && has_commit_to_store())
+        out.records.back().record.committed = stored_commit_ = known_commit();
     if (!is_leader_) return;
     // Where too many writes are under way, an entry counts a little later.
     if (writes_.size() == most_writes || (!writes_.empty() && writes_.back().token == last_token_))
@@ -61,7 +78,7 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     epoch_ = s.epoch;
     log_ = s.log;
     members_ = s.members;
-    saved_ = applied_ = commit_ = s.index;
+    saved_ = applied_ = commit_ = stored_commit_ = s.index;
     saved_bytes_ = s.state.size();
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
@@ -72,10 +89,14 @@ void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     epoch_ = r.epoch;
     if (!r.members.names.empty()) members_ = r.members;
     if (!r.entries.empty()) {
+        // A run in asynchronous mode may have replaced entries that an earlier run had committed.
+        recovered_commit_ = std::min(recovered_commit_, r.entries.base());
         log_.truncate(r.entries.base());
         log_.add(r.entries, r.entries.base(), r.entries.last());
     }
     log_.set_tag(r.epoch, r.entries.tag_of(r.epoch));
+    recovered_commit_ = std::max(recovered_commit_, std::min(r.committed, log_.last()));
+    stored_commit_ = known_commit();
 }
 
 template <class M>

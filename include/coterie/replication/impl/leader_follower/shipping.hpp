@@ -292,6 +292,7 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
     commit_ = std::min(commit_, index);
+    recovered_commit_ = std::min(recovered_commit_, index);
     if (applied_ <= index) return;
     applied_ = index;
     is_state_lost_ = true;

@@ -40,6 +40,8 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
         if (log_.memory(middle - 1, applied_) > options_.kept_bytes) base = middle;
     }
     log_.drop_until(retain_for_followers(base + 1) - 1);
+    // The snapshot replaces the records with the commit index.
+    stored_commit_ = applied_;
     saved_ = applied_;
     const std::uint64_t index = applied_;
     // No transfer outlives a restart, so what is retained for one stays off the disk.
@@ -280,7 +282,8 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
         tell({.what = kind::discarded, .first = equal + 1, .index = log_.last()}, out);
     }
     log_ = std::move(a.starts);
-    saved_ = applied_ = commit_ = log_.base();
+    saved_ = applied_ = commit_ = stored_commit_ = log_.base();
+    recovered_commit_ = 0;
     saved_bytes_ = a.bytes.size();
     is_length_told_ = false;
     ++snapshots_installed_;
