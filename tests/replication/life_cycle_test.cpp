@@ -182,15 +182,18 @@ TEST_CASE("a map node leaves only after its removal from the ring") {
     CHECK(c.stale_reads == 0);
 }
 
-TEST_CASE("a map node is ready with its ranges, a working store and a quorum") {
+TEST_CASE("a map node is ready with its ranges and a working store") {
     clustered_world c({"a", "b", "c"});
     c.write_all("a");
     CHECK(readiness(c.world, 0, seconds(1)) == "ready");
-    SECTION("a quorum") {
+    SECTION("only an empty node needs a quorum") {
         c.crash("b");
         CHECK(readiness(c.world, 0, seconds(1)) == "ready");
         c.crash("c");
-        CHECK_THAT(readiness(c.world, 0), EndsWith("no response from b"));
+        CHECK(readiness(c.world, 0, seconds(1)) == "ready");
+        c.wipe("a");
+        c.start("a");
+        CHECK(readiness(c.world, 0) != "ready");
     }
     SECTION("a new disk") {
         c.crash("b");

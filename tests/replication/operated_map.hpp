@@ -5,6 +5,9 @@
 //
 // Each operation writes a new key with default options, and reads an earlier one. No read may miss an acknowledged write.
 // In each fourth seed the cluster has moved away from its first ring, whose nodes return with empty disks.
+//
+// With permanent faults the operator follows the waits, and in the end takes the dead nodes out of the ring. A write from
+// before the first such fault may be lost only if a second node or disk is lost too, because it has two copies.
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -20,6 +24,7 @@
 #include <coterie/core/callback.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/peer_wait.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/replication/clustered_map.hpp>
 #include <coterie/replication/logged_store.hpp>
@@ -41,7 +46,13 @@ class operated_map {
 public:
     static sim::test_options options(std::uint64_t seed) { return operator_runs::options_of(seed); }
 
-    explicit operated_map(sim::trial& run) : run_(run), random_(run.world.seed(), "requests") {}
+    /// Counts over all runs, which show that the checks have had something to check.
+    static inline std::map<std::string, std::uint64_t> tally;
+
+    explicit operated_map(sim::trial& run, bool has_permanent_faults = false)
+        : run_(run),
+          random_(run.world.seed(), "requests"),
+          has_permanent_faults_(has_permanent_faults) {}
 
     /// Returns the number of acknowledged writes.
     std::uint64_t play() {
@@ -49,21 +60,23 @@ public:
         steps.allows = [this](const sim::fault& f) { return allows(f); };
         steps.repair = [](sim::node& /*repaired*/, const sim::step_done& done) { done(); };
         steps.add_member = [this](sim::node& /*added*/, const sim::step_done& done) {
-            change_ring(run_.operators.members(), done);
+            change_ring(run_.operators.working_members(), done);
         };
         steps.remove_member = [this](sim::node& removed, const sim::step_done& done) {
-            std::vector<std::string> others = run_.operators.members();
+            std::vector<std::string> others = run_.operators.working_members();
             // One change takes a dead node out, and its replacement in.
             if (std::erase(others, removed.name()) == 0) return done();
             change_ring(others, done);
         };
         steps.wait_until_ready = [this](sim::node& n, const sim::step_done& done) {
             host* const node = run_.world.program<sim::host>(n.id());
-            if (node != nullptr) wait_until_ready(*node, std::chrono::seconds(5), done);
+            if (node != nullptr && nodes_.contains(n.name()))
+                wait_until_healthy(*node, std::chrono::seconds(5), done);
         };
         steps.stop = [this](sim::node& n, bool is_leaving, callback<void(bool)> done) {
             stop(run_.program<sim::host>(n.id()), is_leaving, std::move(done));
         };
+        steps.end_wait = [this](host& node, const peer_wait& wait) { end_wait(node, wait); };
         if (run_.world.seed() % 4 == 2) founders_ = {"f1", "f2", "f3"};
         run_.add_hosts([this](host& node) { start(static_cast<sim::host&>(node)); });
         for (const std::string& name : founders_)
@@ -71,17 +84,21 @@ public:
                 run_.add_host(name, [this](host& node) { start(static_cast<sim::host&>(node)); }));
         run_.run_for(std::chrono::seconds(5));
         if (!founders_.empty()) leave_first_ring();
+        if (has_permanent_faults_)
+            run_.world.after(std::chrono::seconds(45), [this] { watch_clocks(); });
         run_.play([this](trace::node_id id, int number) {
             operate(run_.world.at(id).name(), std::to_string(number));
             if (!founders_.empty()) run_.world.after({}, [this, number] { use_founders(number); });
         });
 
+        if (has_permanent_faults_) remove_faulty_nodes();
         found_ = 0;
         for (const std::string& key : acknowledged_)
-            read(nodes_.at(any_of(run_.operators.members())), key);
+            read(nodes_.at(any_of(run_.operators.working_members())), key);
         run_.operators.for_each_host([this](host& node) {
-            wait_until_ready(node, std::chrono::seconds(1), [this](const auto& result) {
-                if (!result) run_.fail("not ready in the calm: " + result.error().reason);
+            if (!operator_runs::is_working(run_, node.name())) return;
+            wait_until_healthy(node, std::chrono::seconds(1), [this](const auto& result) {
+                if (!result) run_.fail("not healthy in the calm: " + result.error().reason);
             });
         });
         run_.run_for(std::chrono::seconds(3));
@@ -98,7 +115,45 @@ private:
 
     bool allows(const sim::fault& f) {
         if (f.kind == sim::fault_kind::disk_revert) restored_.insert(f.node);
-        return f.kind != sim::fault_kind::scale_down || run_.operators.members().size() > 3;
+        const bool destroys =
+            operator_runs::is_permanent(f.kind) || f.kind == sim::fault_kind::disk_empty ||
+            f.kind == sim::fault_kind::disk_revert ||
+            (f.kind == sim::fault_kind::replace && operator_runs::is_working(run_, f.node));
+        if (destroys && first_fault_at_.has_value()) has_lost_two_ = true;
+        if (operator_runs::is_permanent(f.kind) && !first_fault_at_.has_value())
+            first_fault_at_ = run_.world.now();
+        return f.kind != sim::fault_kind::scale_down || run_.operators.working_members().size() > 3;
+    }
+
+    void end_wait(host& node, const peer_wait& wait) {
+        if (operator_runs::is_working(run_, wait.peer) || !nodes_.contains(node.name())) return;
+        ++tally[std::string("waits for a ") + describe(wait.cause)];
+        if (wait.cause == wait_cause::contact) node.give_up_on(wait.peer);
+        // A deaf node seems to be catching up, until the operator looks at it.
+        if (wait.cause == wait_cause::replica || wait.cause == wait_cause::catching_up)
+            nodes_.at(node.name()).accept_loss(wait.peer);
+    }
+
+    void remove_faulty_nodes() {
+        const std::vector<std::string> working = run_.operators.working_members();
+        const auto is_changed = std::make_shared<bool>(false);
+        nodes_.at(working.front())
+            .ring()
+            .change(ring_of(working), std::chrono::minutes(2),
+                    [is_changed](const auto& view) { *is_changed = view.has_value(); });
+        for (int i = 0; i < 120 && !*is_changed; ++i) run_.run_for(std::chrono::seconds(1));
+        run_.expect(*is_changed, "the dead nodes stay in the ring");
+        run_.run_for(std::chrono::seconds(15));
+    }
+
+    void watch_clocks() {
+        run_.operators.for_each_host([this](host& node) {
+            if (!operator_runs::is_working(run_, node.name())) return;
+            node.wait_until_ready(std::chrono::seconds(4), [this](const auto& result) {
+                if (!result) mend_clocks(result.error().reason);
+            });
+        });
+        run_.world.after(std::chrono::seconds(5), [this] { watch_clocks(); });
     }
 
     void start(sim::host& node) {
@@ -150,14 +205,15 @@ private:
         return true;
     }
 
-    void wait_until_ready(host& node, std::chrono::seconds timeout, const auto& done) {
-        node.wait_until_ready(timeout, [this, &node, timeout, done](const auto& result) {
+    void wait_until_healthy(host& node, std::chrono::seconds timeout, const auto& done) {
+        const auto& map = nodes_.at(node.name()).map();
+        map.wait_until_healthy(timeout, [this, &map, timeout, done](const auto& result) {
             if (result || !mend_clocks(result.error().reason)) return done(result);
-            node.wait_until_ready(timeout, done);
+            map.wait_until_healthy(timeout, done);
         });
     }
 
-    /// A change is over when each node has the new ring and is ready. One that was down must recover its ranges first.
+    /// A change is over when each node has the new ring and is healthy. One that was down must recover its ranges first.
     void change_ring(const std::vector<std::string>& names, const sim::step_done& done) {
         const std::chrono::seconds timeout(5);
         const auto awaited = std::make_shared<std::size_t>(names.size());
@@ -168,7 +224,7 @@ private:
             if (!nodes_.contains(node.name()) || std::ranges::count(names, node.name()) == 0)
                 return;
             const auto on_changed = [this, &node, timeout, on_ready](const auto& view) {
-                if (view) wait_until_ready(node, timeout, on_ready);
+                if (view) wait_until_healthy(node, timeout, on_ready);
             };
             nodes_.at(node.name()).ring().change(ring_of(names), timeout, on_changed);
         });
@@ -185,7 +241,7 @@ private:
             });
         }
         node.stop(limit, [&, done = std::move(done)](bool is_clean) mutable {
-            if (operator_runs::is_healthy(run_.world.seed()) &&
+            if (operator_runs::is_healthy(run_.world.seed()) && !has_permanent_faults_ &&
                 !leaving_boots_.contains(node.boot()))
                 run_.expect(is_clean, "a healthy stop fails: " + node.left_behind());
             done(is_clean);
@@ -234,7 +290,11 @@ private:
             read(through, any_of(acknowledged_));
         }
         through.map().write(key, key, std::chrono::seconds(1), [this, key](const auto& result) {
-            if (result) acknowledged_.push_back(key);
+            if (!result) return;
+            acknowledged_.push_back(key);
+            // A write takes at most a second.
+            const steady_time began = run_.world.now() - std::chrono::seconds(1);
+            if (!first_fault_at_.has_value() || began < *first_fault_at_) early_keys_.insert(key);
         });
     }
 
@@ -242,6 +302,10 @@ private:
         through.map().read(key, std::chrono::seconds(1), [this, key](const auto& result) {
             if (!result) return;
             ++found_;
+            if (result->value() == nullptr && has_lost_two_ && early_keys_.contains(key)) {
+                ++tally["reads of a write that has lost both copies"];
+                return;
+            }
             run_.expect(result->value() != nullptr && *result->value() == key,
                         "a read misses an acknowledged write: " + key);
         });
@@ -250,6 +314,10 @@ private:
     sim::trial& run_;
     std::set<std::uint64_t> leaving_boots_;
     rng random_;
+    bool has_permanent_faults_;
+    std::optional<steady_time> first_fault_at_;
+    bool has_lost_two_ = false;
+    std::set<std::string> early_keys_;   // Their writes began before `first_fault_at_`.
     std::vector<std::string> founders_;  // empty if the operator's nodes are the first ring
     std::vector<trace::node_id> founder_ids_;
     std::map<std::string, cluster> nodes_;

@@ -129,6 +129,16 @@ TEST_CASE("a node that was down for longer than the grace revives no key", "[sto
         CHECK(s.get("c", "deleted", {.r = 1}) == "failed");
         s.heal();
     }
+    SECTION("it starts behind a partition, and the operator accepts the loss of the others") {
+        s.isolate("c");
+        s.start("c");
+        s.run(seconds(5));
+        for (const char* name : {"a", "b"}) s.accept_loss("c", name);
+        s.run(seconds(20));
+        if (GENERATE(false, true)) s.restart("c");
+        s.run(short_grace * GENERATE(0, 2));
+        s.heal();
+    }
     SECTION("it restarts after the refusal, and meets only a new disk") {
         s.start("c");
         s.run(seconds(2));

@@ -52,14 +52,6 @@ health check_readiness(const node_view& node, const std::string& password) {
     if (said.has_value() || said.error().starts_with("ERR ")) return check_reads(node, password);
     std::string cause = said.error();
     if (cause.starts_with(not_ready)) cause.erase(0, not_ready.size());
-    // The map wants a majority for every key, which is more than `read_any_key` asks for.
-    node_view waiting;
-    waiting.clients = node.clients;
-    ask_for_status(waiting, password, probe_limit);
-    const bool lacks_some_quorum = waiting.text("engine") == "dynamo" &&
-                                   waiting.fields.contains("waits.quorum") &&
-                                   !waiting.has_full_disk();
-    if (lacks_some_quorum && check_reads(node, password).has_value()) return {};
     return std::unexpected(cause);
 }
 

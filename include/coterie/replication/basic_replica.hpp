@@ -31,8 +31,10 @@
 #include <coterie/replication/detail/leaderless/blocked_tokens.hpp>
 #include <coterie/replication/detail/leaderless/cluster_clock.hpp>
 #include <coterie/replication/detail/leaderless/handover_window.hpp>
+#include <coterie/replication/detail/leaderless/label_keeper.hpp>
 #include <coterie/replication/detail/leaderless/message_parts.hpp>
 #include <coterie/replication/detail/leaderless/payload.hpp>
+#include <coterie/replication/detail/leaderless/replica_readiness.hpp>
 #include <coterie/replication/detail/leaderless/store_mark.hpp>
 #include <coterie/replication/detail/leaderless/token_filter.hpp>
 #include <coterie/replication/held_ranges.hpp>
@@ -255,7 +257,7 @@ public:
     void run_on(const host_traits& host) noexcept {
         identity_.boot += coterie::detail::mix64(host.boot);
         limits_ = detail::payload_limits(host);
-        name_cluster(host.cluster);
+        label_.name_cluster(host.cluster);
     }
     /// As core/protocol.hpp asks.
     void start(steady_time now, output& out);
@@ -286,20 +288,7 @@ private:
         label,
         other
     };
-    /// Whether the store may be used: see impl/leaderless/replica_label.hpp.
-    enum class standing : std::uint8_t {
-        usable,
-        unread,
-        catching_up,  // It compares and copies keys, but serves no client.
-        awaiting_reports,
-        outdated,
-        of_other_cluster
-    };
-    /// The last report of a peer.
-    struct peer_report {
-        steady_time received;
-        causality::hybrid_timestamp repaired;
-    };
+    using standing = detail::store_standing;
 
     /// What an operation is for.
     struct task {
@@ -358,9 +347,12 @@ private:
     std::string hand_off_all(const auto& is_reachable, steady_time now);
     [[nodiscard]] bool has_keys_of_others() const;
     std::string why_not_ready(steady_time since, steady_time now, output& out);
+    std::string why_not_healthy(steady_time since, steady_time now, output& out);
+    std::string find_own_fault(steady_time since, steady_time now, output& out);
+    [[nodiscard]] std::string find_unsettled() const;
+    std::string compare_for_majority(steady_time since, steady_time now);
     [[nodiscard]] std::vector<peer_wait> waits(const auto& is_reachable, steady_time now) const;
-    [[nodiscard]] std::vector<std::string> missing_for_quorum(const auto& responds) const;
-    void probe_replicas(steady_time since, steady_time now, output& out);
+    void probe_replicas(steady_time since, output& out);
     [[nodiscard]] std::uint64_t disk_errors() const noexcept {
         return counts_.no_space + counts_.store_failures;
     }
@@ -377,6 +369,14 @@ private:
     bool defer(const address& from, const message& m, steady_time now);
     void resume_deferred(steady_time now, output& out);
     void handle(const address& from, const message& m, steady_time now, output& out);
+    void on_read(const message& m, const read_request<Key>& read, const address& from,
+                 steady_time now, output& out);
+    void on_write(const message& m, const write_request<Key, Value>& write, const address& from,
+                  steady_time now, output& out);
+    void on_update(const message& m, const update_request<Key, Value>& update, const address& from,
+                   steady_time now, output& out);
+    void on_refusal(const message& m, refusal why, const address& from, steady_time now,
+                    output& out);
     void on_failure(const task& t, store_result<Key, Value>& result, steady_time now, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
     [[nodiscard]] std::optional<refusal> objection(const message& m) const;
@@ -432,33 +432,18 @@ private:
     }
     /// Returns whether no key may enter or leave the store.
     [[nodiscard]] bool is_paused() const noexcept {
-        return may_have_old_view() || is_store_withheld();
+        return may_have_old_view() || label_.is_withheld();
     }
     void on_mark(std::uint64_t mark);
     bool judge_mark(steady_time now, output& out);
     void update_mark(bool is_complete, output& out);
     void tell_ready(output& out);
 
-    void name_cluster(std::string_view name) noexcept {
-        if (label_.cluster_name == 0 && !name.empty()) label_.cluster_name = number_of(name);
-    }
-    [[nodiscard]] bool is_store_withheld() const noexcept {
-        return standing_ != standing::usable && standing_ != standing::catching_up;
-    }
-    [[nodiscard]] expected<void, error> store_verdict() const noexcept;
-    [[nodiscard]] std::string why_store_not_usable(steady_time now) const;
-    [[nodiscard]] std::chrono::milliseconds longest_absence() const noexcept;
-    [[nodiscard]] causality::hybrid_timestamp purgeable() const noexcept;
-    [[nodiscard]] causality::hybrid_timestamp repaired_to_report() const noexcept;
-    [[nodiscard]] causality::hybrid_timestamp repaired_in_ring() const;
-    [[nodiscard]] bool has_just_reported(const std::string& peer, steady_time now) const;
-    [[nodiscard]] std::string find_unreported_peer(steady_time now) const;
+    [[nodiscard]] detail::replica_facts facts() const;
     void on_label(const std::optional<store_label>& found, steady_time now, output& out);
+    void judge_store(steady_time now);
     void review_store(steady_time now, output& out);
-    void judge_absence(steady_time now);
-    void note_repairs(steady_time now);
-    void advance_purgeable(steady_time now);
-    void write_label(output& out);
+    void review_store_if_due(steady_time now, output& out);
     void send_report(const std::string& to, std::uint64_t request, output& out);
     bool take_report(const address& from, const message& m, steady_time now, output& out);
     bool admits(const address& peer, steady_time now, output& out);
@@ -479,8 +464,7 @@ private:
     bool is_syncing_ = false;
     std::optional<steady_time> next_sync_;  // at the latest
     detail::token_filter unsynced_keys_,
-        syncing_keys_;  // changed since the last sync, or before this one
-    static constexpr std::uint64_t tolerance = 1000;
+        syncing_keys_;        // changed since the last sync, or before this one
     std::uint64_t life_ = 0;  // of this start
     std::uint64_t lives_ = 0;
     // The last updates that it was asked for, however long ago.
@@ -513,23 +497,10 @@ private:
     steady_time rejoin_at_;  // comparisons that begin earlier complete no range
     std::uint64_t told_ready_ = 0;
 
-    // The label of the store, and what peers have reported of theirs.
     static constexpr std::uint64_t report_request =
         message::replica_request | (clock_probe_bit - 1);
     static constexpr std::uint64_t report_response = report_request - 1;
-    static constexpr std::chrono::seconds review_interval{1};
-    static constexpr std::chrono::seconds report_lifetime{10};
-    standing standing_ = standing::usable;
-    store_label label_;
-    std::optional<store_label> stored_label_;  // empty if the store keeps none
-    std::optional<steady_time> repaired_at_;   // as `label_.repaired`, but known in this run
-    causality::hybrid_timestamp newest_deletion_;
-    bool is_overdue_ = false;
-    std::map<std::string, peer_report> reports_;
-    steady_time purgeable_held_until_;
-    steady_time withheld_at_ = steady_time::min();
-    std::optional<steady_time> next_review_;
-    steady_time next_reports_ = steady_time::min();
+    detail::label_keeper label_{options_.grace, compares()};
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;
@@ -543,16 +514,12 @@ private:
     std::vector<scan_slot> scans_;
 
     // Stopping and readiness.
-    static constexpr std::chrono::milliseconds poll_interval{100};
+    static constexpr std::chrono::milliseconds redirect_interval{100};
     bool is_closed_ = false;
     steady_time next_redirect_ = steady_time::min();
-    steady_time probed_at_ = steady_time::min();
-    steady_time probed_since_ =
-        steady_time::min();  // The last probes went to who was silent since then.
-    std::map<std::string, steady_time> responded_at_;  // to a probe, by the nodes of the view
+    detail::replica_readiness readiness_;
     std::uint64_t errors_before_probe_ = 0;
     std::uint64_t errors_overcome_ = 0;
-    bool was_ready_ = false;
 
     std::set<std::uint64_t> oversize_;  // tokens that have had a value above the message limit
     detail::part_sender sent_parts_;

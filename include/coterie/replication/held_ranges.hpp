@@ -66,6 +66,12 @@ struct held_range {
     // NOLINTNEXTLINE(readability-redundant-member-init): or g++ warns
     std::optional<steady_time> asked_all{};
 
+    /// Whether it is complete here, and on enough compared peers to make a majority.
+    [[nodiscard]] bool is_complete_on_majority() const noexcept {
+        const auto others = std::ranges::count_if(peers, &range_peer::was_complete);
+        return is_complete && 2 * static_cast<std::size_t>(others) >= peers.size();
+    }
+
     friend bool operator==(const held_range&, const held_range&) = default;
 };
 
@@ -134,8 +140,7 @@ public:
     std::string request_quorum(const auto& responds) {
         std::string name;
         for (held_range& r : ranges_) {
-            const auto others = std::ranges::count_if(r.peers, &range_peer::was_complete);
-            if (r.is_complete && 2 * static_cast<std::size_t>(others) >= r.peers.size()) continue;
+            if (r.is_complete_on_majority()) continue;
             for (range_peer& p : r.peers) {
                 if (p.was_complete && p.compared.has_value()) continue;
                 if (name.empty() || !responds(p.name)) name = p.name;
@@ -205,7 +210,13 @@ public:
                                                            steady_time now) const;
     /// Returns a time since which each range has been compared with enough complete peers to make a majority, or with
     /// all that are not lost. Empty: there is no such time, or no range.
-    [[nodiscard]] std::optional<steady_time> repaired_as_of(steady_time now) const;
+    [[nodiscard]] std::optional<steady_time> repaired_as_of(steady_time now) const {
+        return compared_as_of(now, /*excuses_lost=*/true);
+    }
+    /// The same, but only a majority will do.
+    [[nodiscard]] std::optional<steady_time> majority_compared_as_of(steady_time now) const {
+        return compared_as_of(now, /*excuses_lost=*/false);
+    }
     /// Returns whether `accept_loss` has given a node up.
     [[nodiscard]] bool is_lost(const std::string& node) const noexcept {
         return std::ranges::find(lost_, node) != lost_.end();
@@ -259,6 +270,8 @@ private:
     }
     [[nodiscard]] bool is_lost(const range_peer& p) const noexcept { return is_lost(p.name); }
     [[nodiscard]] bool will_lack_writes(const ring_view& view, std::uint64_t token) const;
+    [[nodiscard]] std::optional<steady_time> compared_as_of(steady_time now,
+                                                            bool excuses_lost) const;
     range_peer* find(const comparison& c) noexcept;
     void add(held_range r);
 
@@ -463,14 +476,16 @@ inline std::optional<steady_time> held_ranges::current_as_of(std::uint64_t token
     return times[times.size() - others];
 }
 
-inline std::optional<steady_time> held_ranges::repaired_as_of(steady_time now) const {
+inline std::optional<steady_time> held_ranges::compared_as_of(steady_time now,
+                                                              bool excuses_lost) const {
     if (ranges_.empty()) return std::nullopt;
     std::optional<steady_time> earliest = now;
     std::vector<std::optional<steady_time>> times;
     for (const held_range& r : ranges_) {
         times.clear();
         for (const range_peer& p : r.peers)
-            if (!is_lost(p)) times.push_back(p.was_complete ? p.compared : std::nullopt);
+            if (!excuses_lost || !is_lost(p))
+                times.push_back(p.was_complete ? p.compared : std::nullopt);
         std::ranges::sort(times);
         const std::size_t others = std::min(times.size(), (r.peers.size() + 1) / 2);
         if (others > 0) earliest = std::min(earliest, times[times.size() - others]);

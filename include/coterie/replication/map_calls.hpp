@@ -65,6 +65,16 @@ public:
             std::forward<Token>(token));
     }
 
+    /// Completes when this node has compared its ranges with a majority, its store works, and a majority of each key's
+    /// replicas has responded since the call. The result has no value.
+    ///
+    /// Wait for it on a node that you have started, before you stop the next one or give up a disk. Unlike
+    /// `host::wait_until_ready`, it fails on all nodes while any key lacks a quorum. A timeout says what is awaited.
+    template <class Token>
+    auto wait_until_healthy(saturated_nanoseconds timeout, Token&& token) const {
+        return this->starter().start(detail::health_call(), timeout, std::forward<Token>(token));
+    }
+
 protected:
     [[nodiscard]] static std::optional<coterie::detail::responses> responses_in(
         const store_event<Key, Value>& e) {

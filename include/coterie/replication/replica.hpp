@@ -28,6 +28,7 @@
 #include <coterie/replication/impl/leaderless/replica_handoff.hpp>       // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_label.hpp>         // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_lifecycle.hpp>     // IWYU pragma: export
+#include <coterie/replication/impl/leaderless/replica_readiness.hpp>     // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_requests.hpp>      // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_scans.hpp>         // IWYU pragma: export
 #include <coterie/replication/impl/leaderless/replica_storage.hpp>       // IWYU pragma: export

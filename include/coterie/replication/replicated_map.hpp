@@ -195,7 +195,12 @@ public:
     }
     /// Fails the leave of a node that is in the ring.
     [[nodiscard]] bool is_still_member() const noexcept { return copies_.ranges_.size() > 0; }
-    /// See `host::wait_until_ready`. The node has its ranges, its store works, and a quorum for each key responds.
+    /// See `map_calls::wait_until_healthy`. Returns: what it waits for, or an empty text. `since` is the time of the first call.
+    std::string why_not_healthy(steady_time since, steady_time now, output& out) {
+        return integrity_.guard([&] { return copies_.why_not_healthy(since, now, out); });
+    }
+    /// See `host::wait_until_ready`. The store works, and each range that has a quorum was compared. The node then stays ready
+    /// when peers fail. An empty or restored node is not ready before it has been healthy.
     std::string why_not_ready(steady_time since, steady_time now, output& out) {
         return integrity_.guard([&] { return copies_.why_not_ready(since, now, out); });
     }
@@ -240,12 +245,12 @@ private:
     template <class K, replicated_value V>
     friend class clustered_map;
 
-    void set_first_ring(std::uint64_t hash) noexcept { copies_.label_.first_ring = hash; }
+    void set_first_ring(std::uint64_t hash) noexcept { copies_.label_.set_first_ring(hash); }
     /// A request that began before this node withheld its store may have read a deleted key there. It must time out.
     [[nodiscard]] bool may_have_outdated_value(std::uint64_t request) {
-        if (!copies_.is_store_withheld()) return false;
+        if (!copies_.label_.is_withheld()) return false;
         const auto* const found = requests_.find(request);
-        return found != nullptr && found->began <= copies_.withheld_at_;
+        return found != nullptr && found->began <= copies_.label_.withheld_at();
     }
 
     basic_coordinator<Key, Value, Mistakes> requests_;

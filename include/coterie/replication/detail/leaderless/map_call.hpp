@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSL-1.0
 #pragma once
 
-// The call objects (core/detail/call_front.hpp) for the reads and writes of `replicated_map`.
+// The call objects (core/detail/call_front.hpp) of `replicated_map`.
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -76,6 +77,25 @@ private:
     Key key_;
     typename Value::update update_;
     write_options options_;
+};
+
+class health_call
+    : public coterie::detail::call_type<void, request_error, coterie::detail::call_effect::none,
+                                        coterie::detail::call_series::polled> {
+public:
+    static constexpr bool ends_at_stop = true;
+
+    std::optional<result> poll(auto& map, steady_time now, auto& out) {
+        if (!since_.has_value()) since_ = now;
+        awaited_ = map.why_not_healthy(*since_, now, out);
+        if (!awaited_.empty()) return std::nullopt;
+        return result();
+    }
+    [[nodiscard]] const std::string& awaited() const noexcept { return awaited_; }
+
+private:
+    std::optional<steady_time> since_;
+    std::string awaited_;
 };
 
 }  // namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail

@@ -36,11 +36,9 @@ void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
     items_.run_on({.limits = limits_});
     rejoin_at_ = saturating_add(now, options_.rejoin_delay);
-    if (compares() || label_.cluster_name != 0) {
-        // The mark and the label come before all else, because they tell whether the view and the store may be used.
-        standing_ = standing::unread;
+    // The mark and the label come before all else, because they tell whether the view and the store may be used.
+    if (label_.await_label())
         ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    }
     if (compares()) {
         ask_for_page(out);
     } else if (options_.page_interval.count() > 0) {
@@ -177,7 +175,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
                                                         const address& from, steady_time now,
                                                         output& out) {
     // Before it knows what it has, a replica would seem to lack everything.
-    if (!is_mark_judged_ || is_store_withheld()) return;
+    if (!is_mark_judged_ || label_.is_withheld()) return;
     if (!c.part.is_answer) {
         // Only one disk is replaced at a time. If the other node has a new one too, the cluster is new.
         if (!c.is_complete) rejoin_at_ = steady_time::min();
@@ -235,6 +233,8 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
                                                      const fetch_answer<Key, Value>& f,
                                                      const address& from, steady_time now,
                                                      output& out) {
+    if (m.request == message::replica_request)
+        readiness_.take_response(from, m.ring > view_.number(), now);
     const auto c = std::ranges::find_if(comparisons_, [&](const comparison& x) {
         return x.request == m.request && x.what.peer == from;
     });

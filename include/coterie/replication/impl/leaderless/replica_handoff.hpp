@@ -58,7 +58,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
                                                         bool is_held, steady_time now,
                                                         output& out) {
-    if (is_store_withheld() || !admits(t.from, now, out))
+    if (label_.is_withheld() || !admits(t.from, now, out))
         return hints_.call_again(t.from, saturating_add(now, options_.hint_retry));
     // Without the time, the age of a hint is unknown. It can be neither sent nor dropped.
     if (is_held && clock_->awaits_time())

@@ -61,7 +61,7 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     auto& entries = page.entries;
     const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
     // A store without keys has nothing of another cluster, as after a first start with a mistyped name.
-    if (standing_ == standing::of_other_cluster && entries.empty() && counts_.passes == 0 &&
+    if (label_.standing() == standing::of_other_cluster && entries.empty() && counts_.passes == 0 &&
         !page_end_.has_value()) {
         marked_ = detail::incomplete_mark;
         on_label(store_label(), now, out);
@@ -71,9 +71,8 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     const causality::hybrid_timestamp future = clock_->future(now);
     for (const stored_entry<Key, Value>& e : entries) {
         if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, future))
-            newest_deletion_ = std::max(newest_deletion_, e.value.changed());
-        if (detail::is_deleted_before(e.value, limit) && e.value.changed() <= purgeable()) {
+        if (detail::is_deleted_before(e.value, future)) label_.note_deletion(e.value.changed());
+        if (detail::is_deleted_before(e.value, limit) && e.value.changed() <= label_.purgeable()) {
             ++counts_.forgotten;
             forget(e.token, e.key, e.value, out);
         } else if (!is_ours(e.token)) {
@@ -190,8 +189,8 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
     const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
-    const bool is_whole = page.outcome.has_value() && !may_have_old_view() &&
-                          standing_ == standing::usable && ranges_.complete() == ranges_.size() &&
+    const bool is_whole = page.outcome.has_value() && !may_have_old_view() && label_.is_usable() &&
+                          ranges_.complete() == ranges_.size() &&
                           !blocked_.is_missing(t.key.first, last);
     if (is_whole) {
         std::erase_if(page.entries,

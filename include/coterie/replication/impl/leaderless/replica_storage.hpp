@@ -124,8 +124,7 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
     if (t.what == purpose::other) is_mark_unwritten_ = true;
-    if (t.what == purpose::label)
-        stored_label_ = store_label();  // The next review writes it again.
+    if (t.what == purpose::label) label_.note_failed_write();
     if (t.what == purpose::mark) {
         on_mark(detail::incomplete_mark);
         on_label(std::nullopt, now, out);

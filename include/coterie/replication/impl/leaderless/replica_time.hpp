@@ -14,6 +14,7 @@
 #include <coterie/core/clock.hpp>
 #include <coterie/replication/basic_replica.hpp>
 #include <coterie/replication/detail/leaderless/cluster_clock.hpp>
+#include <coterie/replication/detail/leaderless/label_keeper.hpp>
 #include <coterie/replication/store_message.hpp>
 #include <coterie/replication/value.hpp>
 
@@ -44,7 +45,7 @@ void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const message& m,
                                                 steady_time now) {
-    const bool is_unread = standing_ == standing::unread;
+    const bool is_unread = label_.standing() == standing::unread;
     if (!(is_unread || clock_->awaits_time()) || deferred_.size() >= options_.max_waiting)
         return false;
     // A node that is cut off from its start on does not keep its own clients waiting.
@@ -62,7 +63,7 @@ bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const messa
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, output& out) {
-    const bool must_wait = standing_ == standing::unread || clock_->awaits_time();
+    const bool must_wait = label_.standing() == standing::unread || clock_->awaits_time();
     if (!deferred_until_.has_value() || (now < *deferred_until_ && must_wait)) return;
     deferred_until_.reset();
     for (const auto& [from, m] : std::exchange(deferred_, {})) handle(from, m, now, out);
@@ -80,6 +81,7 @@ template <class Key, replicated_value Value, class Mistakes>
 causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotten_before(
     steady_time now) {
     const std::uint64_t limit = forgotten_before(now).word();
+    constexpr auto tolerance = static_cast<std::uint64_t>(detail::clock_tolerance.count());
     return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
 }
 

@@ -3,6 +3,7 @@
 
 // How `basic_replica` follows the views of the ring, and what its store remembers of them.
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -28,7 +29,7 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
     // What is under way begins anew. Little of it is lost: what has been copied does not differ any more.
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
-    responded_at_.clear();
+    readiness_.forget_responses();
     adopt_view();
     release_tokens();
     blocked_.retry_all();
@@ -46,6 +47,7 @@ void basic_replica<Key, Value, Mistakes>::adopt_view() {
     ranges_.set_view(view_);
     clock_->set_view(identity_.name, view_);
     if (!compares()) ranges_.trust_store();
+    if (!compares()) readiness_.trust_store();
     marks_ = detail::view_marks(identity_.secret, identity_.name, view_);
 }
 
@@ -66,8 +68,10 @@ bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& ou
     if (is_complete && !options_.is_restored) {
         ranges_.trust_store();
         rejoin_at_ = steady_time::min();
+        if (marked_ == 0) return true;
+        readiness_.trust_store();
         // The disk may have lost its latest writes, or have gone back in time.
-        if (marked_ != 0) compare_now(now);
+        compare_now(now);
     } else {
         // A later start with other options must not believe the old mark either.
         update_mark(false, out);
@@ -93,6 +97,10 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     const bool is_ready = ranges_.is_ready() && !blocked_.has_missing();
     const bool is_changing = view_.next() != nullptr;
+    // A node that was empty at its start may serve for a long time before anybody asks whether it is ready.
+    if (is_ready && ranges_.size() > 0 &&
+        std::ranges::all_of(ranges_.all(), &held_range::is_complete_on_majority))
+        readiness_.trust_store();
     update_mark(marks_.is_complete(marked_) || (is_ready && !is_changing), out);
     if (is_ready && is_changing && std::exchange(told_ready_, view_.number()) != view_.number()) {
         unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
