@@ -100,6 +100,7 @@ set(slow_files
     quorum/quorum_mistakes
     quorum/replicated_register
     quorum/split_brain
+    replication/anti_entropy_operators
     replication/awkward_types
     replication/clustered_map
     replication/copying_holes
@@ -107,6 +108,7 @@ set(slow_files
     replication/holes
     replication/leader_follower_members
     replication/leader_follower_mistakes
+    replication/leader_follower_old_leader
     replication/leader_follower_operators
     replication/leader_follower_recipes
     replication/leader_follower_swarm
@@ -115,6 +117,7 @@ set(slow_files
     replication/lost_updates
     replication/map_absences
     replication/map_operators
+    replication/map_readiness
     replication/map_recipes
     replication/map_swarm
     replication/named_waits
@@ -123,6 +126,7 @@ set(slow_files
     replication/replicated_map_world
     replication/replication_mistakes
     replication/replicator_formats
+    replication/replicator_gone_nodes
     replication/replicator_operators
     replication/replicator_quota
     replication/replicator_swarm
@@ -165,14 +169,18 @@ set(fault_files
     crdt/anti_entropy
     membership/resolver_operators
     membership/swarm
+    replication/anti_entropy_operators
+    replication/leader_follower_old_leader
     replication/leader_follower_operators
     replication/leader_follower_swarm
     replication/life_cycle
     replication/long_life
     replication/map_absences
     replication/map_operators
+    replication/map_readiness
     replication/map_swarm
     replication/named_waits
+    replication/replicator_gone_nodes
     replication/replicator_operators
     replication/replicator_swarm
     replication/ring_manager

@@ -10,6 +10,8 @@
 //
 // Then some members restart behind a partition with too few `founders`, and found a second cluster. In a graceful seed,
 // the heal stops exactly these. In the rest, all faults and actions are drawn again while the clusters meet.
+//
+// With permanent faults the operator follows the waits. In the end all working members are active in one roster.
 
 #include <algorithm>
 #include <chrono>
@@ -22,6 +24,7 @@
 
 #include <coterie/core/callback.hpp>
 #include <coterie/core/host.hpp>
+#include <coterie/core/peer_wait.hpp>
 #include <coterie/core/random.hpp>
 #include <coterie/membership/resolver_event.hpp>
 #include <coterie/membership/resolver_options.hpp>
@@ -34,6 +37,7 @@
 #include <coterie/sim/link_change.hpp>
 #include <coterie/sim/nemesis.hpp>
 #include <coterie/sim/node.hpp>
+#include <coterie/sim/permanent_faults.hpp>
 #include <coterie/sim/world.hpp>
 #include <coterie/trace/node_id.hpp>
 
@@ -72,6 +76,27 @@ public:
         return cluster_.violations;
     }
 
+    /// The same, with a minority that stays down, cut off or deaf.
+    [[nodiscard]] std::string run_with_permanent_faults() {
+        has_permanent_faults_ = true;
+        is_graceful_ = false;
+        operators_.steps.end_wait = [this](host& node, const peer_wait& wait) {
+            end_wait(node, wait);
+        };
+        for (const std::string& name : operators_.members())
+            cluster_.net.add(name, [this](host& node) { start(node); });
+        if (!cluster_.wait_for_active(size_)) return "no cluster was founded";
+        inject_faults(seconds(0));
+        for (int i = 0; i < 120 && !are_working_members_ready(); ++i) {
+            supervise(seconds(5));
+            operators_.follow_waits();
+        }
+        if (!are_working_members_ready())
+            report("no recovery: " + operators_.unfinished() + cluster_.describe_nodes());
+        return cluster_.violations;
+    }
+
+    [[nodiscard]] std::size_t size() const { return size_; }
     [[nodiscard]] std::uint64_t completed(sim::fault_kind kind) const {
         return operators_.completed(kind);
     }
@@ -142,6 +167,8 @@ private:
         world_.links().set_profile(
             {.loss = most_loss_ / 200.0 * static_cast<double>(uniform_below(random_, 3))});
         sim::fault_script script = draw_faults();
+        if (has_permanent_faults_)
+            sim::add_permanent_faults(script, fault_time, first_names(), random_);
         for (sim::fault& f : script.faults) f.at += begin;
         sim::run_script(world_, std::move(script));
         supervise(fault_time + seconds(1));
@@ -234,14 +261,33 @@ private:
         }
     }
 
+    [[nodiscard]] bool is_working(const std::string& name) const {
+        return std::ranges::count(operators_.working_members(), name) > 0;
+    }
+
+    void end_wait(host& node, const peer_wait& wait) {
+        if (wait.cause == wait_cause::contact && !is_working(wait.peer)) node.give_up_on(wait.peer);
+        if (wait.cause != wait_cause::founder) return;
+        // The next restart of all nodes then founds a cluster without those that are gone.
+        most_founders_ = operators_.working_members().size();
+        has_ended_faulty_nodes_ = true;
+        for (const std::string& name : operators_.members())
+            if (!is_working(name)) world_.crash(id_of(name));
+    }
+
     // Restarts the nodes that have ended, and all nodes when none has been active for two minutes.
     void supervise(seconds duration) {
         for (; duration > seconds(0); --duration) {
             world_.run_for(seconds(1));
-            outage_ = cluster_.active().empty() ? outage_ + seconds(1) : seconds(0);
+            const auto serves = [this](trace::node_id id) {
+                return is_working(world_.at(id).name());
+            };
+            outage_ =
+                std::ranges::any_of(cluster_.active(), serves) ? seconds(0) : outage_ + seconds(1);
             const bool restarts_all = outage_ == seconds(120);
             if (restarts_all) outage_ = seconds(0);
             for (const std::string& name : operators_.members()) {
+                if (has_ended_faulty_nodes_ && !is_working(name)) continue;
                 const bool is_due =
                     !cluster_.is_running(id_of(name)) && uniform_below(random_, 3) == 0;
                 if (restarts_all || is_due) world_.restart(id_of(name));
@@ -255,7 +301,21 @@ private:
                cluster_.active().size() == operators_.members().size();
     }
 
+    [[nodiscard]] bool are_working_members_ready() {
+        const std::vector<std::string> working = operators_.working_members();
+        const auto is_ready = [&](const std::string& name) {
+            if (std::ranges::count(cluster_.active(), id_of(name)) == 0) return false;
+            const auto& roster = cluster_.at(id_of(name)).protocol().roster();
+            const auto is_listed = [&](const auto& other) { return roster.find(other) != nullptr; };
+            return std::ranges::all_of(working, is_listed) &&
+                   roster.members.size() == working.size();
+        };
+        return operators_.unfinished().empty() && std::ranges::all_of(working, is_ready);
+    }
+
     rng random_;
+    bool has_permanent_faults_ = false;
+    bool has_ended_faulty_nodes_ = false;
     bool is_graceful_;
     strategy_kind strategy_;
     std::size_t size_ = 2 + uniform_below(random_, 4);

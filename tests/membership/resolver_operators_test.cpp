@@ -49,6 +49,30 @@ void run_operators(std::uint64_t count) {
     }
 }
 
+void run_permanent_faults(std::uint64_t count) {
+    using kind = sim::fault_kind;
+    std::uint64_t faults = 0;
+    std::uint64_t runs = 0;
+    for (std::uint64_t run_seed = first_seed(); runs < count; ++run_seed) {
+        operated_resolvers cluster(run_seed);
+        // Two nodes have no minority.
+        if (cluster.size() < 3) continue;
+        ++runs;
+        const std::string problems = cluster.run_with_permanent_faults();
+        INFO("seed " << run_seed << ": " << problems);
+        CHECK(problems.empty());
+        for (const kind fault : {kind::keep_down, kind::keep_isolated, kind::keep_deaf})
+            faults += cluster.completed(fault);
+    }
+    CHECK(faults > count / 2);
+}
+
+TEST_CASE("resolvers recover despite faults that never heal") { run_permanent_faults(30); }
+
+TEST_CASE("resolvers recover despite faults that never heal, in 500 seeds", "[.sweep]") {
+    run_permanent_faults(seeds_or(500));
+}
+
 TEST_CASE("the resolver keeps its guarantee under the actions of operators") { run_operators(60); }
 
 TEST_CASE("the resolver keeps its guarantee under the actions of operators, in 500 seeds",

@@ -39,7 +39,7 @@ enum class wait_cause : std::uint8_t {
     lost_disk,
     /// A member has the data of another cluster than this node. Find out which of the two is wrong, and replace its disk.
     other_cluster,
-    /// The leader lacks entries that this node has committed. Recover from this node, or replace its disk.
+    /// The leader lacks entries that this node has committed. Recover from this node or fail over to it, or replace its disk.
     log_reverted,
     /// A node that responds has yet to send its data. If that lasts, see the waits and the log of that node.
     catching_up,
@@ -112,7 +112,8 @@ inline void peer_wait::append_to(std::string& out) const {
     if (peer.empty() && cause == wait_cause::leader)
         out.append("no leader is known; choose one");
     else if (peer.empty() && cause == wait_cause::founder)
-        out.append("too few founders have met; start more, or correct the contacts");
+        out.append(
+            "too few founders have met; start more, correct the contacts, or lower founders");
     else
         out.append(peer).append(" ").append(detail::explain(cause));
 }

@@ -141,7 +141,10 @@ public:
                                   output& out) {
         // Otherwise two nodes that leave at once could hand over to each other.
         if (is_departing_ && detail::carries_delta(m)) return {};
-        return exchange_.receive(exchange_.find(from), m, now, out);
+        peer* const sender = exchange_.find(from);
+        const auto taken = exchange_.receive(sender, m, now, out);
+        if (sender != nullptr && sender->received != 0) sender->was_merged = true;
+        return taken;
     }
 
     /// Sends each peer what is new to it, and asks those that do not answer, if it is time.
@@ -171,7 +174,7 @@ public:
         if (is_handed_over() || state() == State()) return {};
         return "no peer that stays has acknowledged the value";
     }
-    /// See `host::wait_until_ready`. A node is ready when it has merged the state of each peer.
+    /// See `host::wait_until_ready`. A node is ready when it has merged the state of each peer once.
     [[nodiscard]] std::string why_not_ready(steady_time /*since*/, steady_time now,
                                             output& /*out*/) const
         requires std::same_as<Address, std::string>
@@ -185,7 +188,7 @@ public:
     {
         std::vector<peer_wait> all;
         for (const peer& p : exchange_.peers()) {
-            if (p.received != 0 || std::ranges::count(given_up_, p.at) != 0) continue;
+            if (p.was_merged || std::ranges::count(given_up_, p.at) != 0) continue;
             const bool responds = p.session.has_value() && !p.is_silent();
             all.push_back(
                 {.peer = p.at, .cause = responds ? wait_cause::catching_up : wait_cause::contact});
@@ -198,7 +201,10 @@ public:
     }
 
 private:
-    using peer = detail::sync_peer<State, Address>;
+    struct peer : detail::sync_peer<State, Address> {
+        // A late message of its earlier session resets `received`, and the peer has no cause to send its state again.
+        bool was_merged = false;
+    };
 
     void publish(State delta, steady_time now) {
         exchange_.buffer(std::move(delta));
