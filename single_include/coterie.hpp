@@ -9269,7 +9269,8 @@ inline void peer_wait::append_to(std::string& out) const {
     if (peer.empty() && cause == wait_cause::leader)
         out.append("no leader is known; choose one");
     else if (peer.empty() && cause == wait_cause::founder)
-        out.append("too few founders have met; start more, or correct the contacts");
+        out.append(
+            "too few founders have met; start more, correct the contacts, or lower founders");
     else
         out.append(peer).append(" ").append(detail::explain(cause));
 }
@@ -10144,7 +10145,10 @@ public:
                                   output& out) {
 
         if (is_departing_ && detail::carries_delta(m)) return {};
-        return exchange_.receive(exchange_.find(from), m, now, out);
+        peer* const sender = exchange_.find(from);
+        const auto taken = exchange_.receive(sender, m, now, out);
+        if (sender != nullptr && sender->received != 0) sender->was_merged = true;
+        return taken;
     }
 
     void tick(steady_time now, output& out) { exchange_.tick(now, out); }
@@ -10184,7 +10188,7 @@ public:
     {
         std::vector<peer_wait> all;
         for (const peer& p : exchange_.peers()) {
-            if (p.received != 0 || std::ranges::count(given_up_, p.at) != 0) continue;
+            if (p.was_merged || std::ranges::count(given_up_, p.at) != 0) continue;
             const bool responds = p.session.has_value() && !p.is_silent();
             all.push_back(
                 {.peer = p.at, .cause = responds ? wait_cause::catching_up : wait_cause::contact});
@@ -10197,7 +10201,10 @@ public:
     }
 
 private:
-    using peer = detail::sync_peer<State, Address>;
+    struct peer : detail::sync_peer<State, Address> {
+
+        bool was_merged = false;
+    };
 
     void publish(State delta, steady_time now) {
         exchange_.buffer(std::move(delta));
@@ -74632,7 +74639,7 @@ enum class leader_follower_errc : std::uint8_t {
         case leader_follower_errc::no_state:
             return "the state holds discarded entries or is not loaded";
         case leader_follower_errc::unknown_node: return "no follower of this name";
-        case leader_follower_errc::other_mode: return "only in synchronous mode";
+        case leader_follower_errc::other_mode: return "not in this mode";
         case leader_follower_errc::other_cluster: return "message from another cluster";
         case leader_follower_errc::contradiction: return "protocol violation";
         case leader_follower_errc::behind: return "this node lacks acknowledged entries";
@@ -74909,6 +74916,7 @@ struct shipping_record {
     epoch_log entries;
 
     shipping_members members{};
+    std::uint64_t committed = 0;
 
     friend bool operator==(const shipping_record&, const shipping_record&) = default;
 };
@@ -74927,6 +74935,8 @@ struct shipping_snapshot {
 namespace detail {
 
 inline constexpr std::uint64_t members_marker = max_log_number + 1;
+
+inline constexpr std::uint64_t commit_marker = max_log_number + 2;
 
 void encode_members_and_epoch(writer& w, const auto& x) {
     if (!x.members.names.empty()) {
@@ -75071,13 +75081,23 @@ struct coterie::codec<coterie::replication::shipping_record> {
     using record = coterie::replication::shipping_record;
 
     static void encode(writer& w, const record& x) {
+        if (x.committed != 0) {
+            w.varint(coterie::replication::detail::commit_marker);
+            w.varint(x.committed);
+        }
         coterie::replication::detail::encode_members_and_epoch(w, x);
         codec<coterie::replication::epoch_log>::encode(w, x.entries);
     }
     static expected<record, decode_error> decode(reader& r) {
         record x;
+        if (reader(r).varint() == coterie::replication::detail::commit_marker) {
+            (void)r.varint();
+            x.committed = r.varint();
+            if (x.committed == 0) return r.fail(decode_errc::invalid_value);
+        }
         coterie::replication::detail::decode_members_and_epoch(r, x);
         x.entries = r.value<coterie::replication::epoch_log>();
+        if (x.committed > x.entries.last()) (void)r.fail(decode_errc::invalid_value);
         return r.result(std::move(x));
     }
 };
@@ -75110,7 +75130,13 @@ struct coterie::codec<coterie::replication::shipping_snapshot> {
 template <>
 struct coterie::versioned_codec<coterie::replication::shipping_record>
     : replication::detail::tagged_versions<replication::shipping_record,
-                                           &replication::shipping_record::entries> {};
+                                           &replication::shipping_record::entries> {
+    static constexpr std::uint8_t newest = 4;
+
+    static std::uint8_t version_of(const replication::shipping_record& x) noexcept {
+        return x.committed != 0 ? newest : tagged_versions::version_of(x);
+    }
+};
 
 template <>
 struct coterie::versioned_codec<coterie::replication::shipping_snapshot>
@@ -75246,6 +75272,8 @@ public:
     result<void> drop(std::string_view node, steady_time now, output& out);
 
     result<void> admit(const std::string& node, steady_time now, output& out);
+
+    result<void> accept_loss(std::uint64_t epoch, steady_time now, output& out);
 
     void set_members(std::vector<std::string> members) {
         planned_ = {.epoch = epoch_, .names = std::move(members)};
@@ -75400,6 +75428,12 @@ private:
     void tell_joined(output& out) const;
     void step_down(std::uint64_t epoch, output& out);
     void write_entries(std::uint64_t after, output& out);
+
+    [[nodiscard]] std::uint64_t known_commit() const noexcept {
+        return std::max(commit_, recovered_commit_);
+    }
+    [[nodiscard]] bool has_commit_to_store() const noexcept;
+    void store_commit_at_stop(output& out);
     void note_length(output& out);
     [[nodiscard]] follower* find(std::string_view name) noexcept;
     [[nodiscard]] result<void> check_message(const std::string& from, const message& m) const;
@@ -75421,6 +75455,8 @@ private:
 
     [[nodiscard]] bool is_foreign(const message& m) const noexcept;
     [[nodiscard]] bool lacks_committed(const message& m) const noexcept;
+    [[nodiscard]] bool has_begun_empty(const message& m) const noexcept;
+    [[nodiscard]] std::vector<std::string> rejecting_followers() const;
     void turn_away(const std::string& from, const message& m, steady_time now, output& out);
     bool asks_for_tag(const std::string& from, const message& m, steady_time now, output& out);
     void take_reverted(follower& f, output& out);
@@ -75475,6 +75511,9 @@ private:
     shipping_members members_;
     std::uint64_t saved_ =
         0;
+
+    std::uint64_t recovered_commit_ = 0;
+    std::uint64_t stored_commit_ = 0;
     persist_token last_token_ = 0;
     persist_token durable_token_ = 0;
     persist_token epoch_token_ = 0;
@@ -75489,6 +75528,8 @@ private:
     std::uint64_t tag_ = 0;
     std::uint64_t sequence_ = 0;
     std::uint64_t refused_tag_ = 0;
+    std::optional<peer_wait> rejected_leader_;
+    std::uint64_t accepted_epoch_ = 0;
     std::uint64_t untagged_epoch_ = 0;
     bool sender_has_tags_ = false;
 
@@ -75501,6 +75542,8 @@ private:
     steady_time leader_heard_at_ = steady_time::min();
     bool may_have_only_copy_ = false;
     bool stops_as_leader_ = false;
+    bool has_stored_at_stop_ = false;
+    std::uint64_t commit_sent_at_stop_ = 0;
     std::uint64_t applied_ = 0;
     bool is_state_lost_ = false;
     bool is_unreadable_ = false;
@@ -75712,97 +75755,6 @@ private:
 
 }
 
-// <coterie/replication/detail/leaderless/store_mark.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
-
-class view_marks {
-public:
-    view_marks() = default;
-    view_marks(const hash_key& secret, const std::string& node, const ring_view& view)
-        : number_(view.number()), settled_(view.settled()) {
-        std::uint64_t ranges = 0;
-        for (std::uint64_t first = 0;;) {
-            const std::uint64_t last = view.now().same_until(first);
-
-            for (const placement::node_index n : view.now().replicas(first))
-                ranges += hash_of(secret, last, view.now().nodes()[n].name);
-            first = last + 1;
-            if (first == 0) break;
-        }
-        complete_in_0_2_ = (ranges + hash_of(secret, node, settled_)) >> 2 | incomplete_mark;
-
-        const std::uint64_t excess = settled_ - std::min(settled_, largest_number);
-        ring_ = (ranges + hash_of(secret, node, excess)) & ring_mask;
-    }
-
-    [[nodiscard]] std::uint64_t make(bool is_complete) const noexcept {
-        return has_view | (number_ != settled_ ? changing : 0) | (is_complete ? complete : 0) |
-               std::min(settled_, largest_number) << number_shift | ring_;
-    }
-
-    [[nodiscard]] bool is_complete(std::uint64_t mark) const noexcept {
-        if (!names_view(mark)) return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
-        return (mark | changing) == (make(true) | changing);
-    }
-
-    [[nodiscard]] std::uint64_t later_view(std::uint64_t mark) const noexcept {
-        if (!names_view(mark)) return 0;
-        const bool was_changing = (mark & changing) != 0;
-
-        if (!was_changing && (mark & ring_mask) == ring_) return 0;
-        const std::uint64_t number =
-            (mark >> number_shift & largest_number) + (was_changing ? 1 : 0);
-        return number > number_ ? number : 0;
-    }
-
-private:
-
-    [[nodiscard]] bool names_view(std::uint64_t mark) const noexcept {
-        return mark >= has_view && mark < incomplete_mark && mark != settled_;
-    }
-
-    static constexpr std::uint64_t has_view = std::uint64_t{1} << 61;
-    static constexpr std::uint64_t changing = std::uint64_t{1} << 60;
-    static constexpr std::uint64_t complete = std::uint64_t{1} << 59;
-    static constexpr unsigned number_shift = 35;
-    static constexpr std::uint64_t largest_number = (std::uint64_t{1} << 24) - 1;
-    static constexpr std::uint64_t ring_mask = (std::uint64_t{1} << number_shift) - 1;
-
-    std::uint64_t number_ = 0;
-    std::uint64_t settled_ = 0;
-    std::uint64_t ring_ = 0;
-    std::uint64_t complete_in_0_2_ = 0;
-};
-
-}
-
-// <coterie/replication/detail/leaderless/token_filter.hpp>
-namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
-
-class token_filter {
-public:
-    constexpr void insert(std::uint64_t token) noexcept {
-        const std::uint64_t at = coterie::detail::mix64(token);
-        words_[at % size] |= std::uint64_t{1} << (at >> 58);
-    }
-    [[nodiscard]] constexpr bool contains(std::uint64_t token) const noexcept {
-        const std::uint64_t at = coterie::detail::mix64(token);
-        return (words_[at % size] >> (at >> 58) & 1) != 0;
-    }
-    constexpr void insert(const token_filter& other) noexcept {
-        for (std::size_t i = 0; i < size; ++i) words_[i] |= other.words_[i];
-    }
-    [[nodiscard]] constexpr bool empty() const noexcept { return words_ == decltype(words_){}; }
-    constexpr void clear() noexcept { words_.fill(0); }
-
-private:
-    static constexpr std::size_t size = 64;
-
-    std::array<std::uint64_t, size> words_{};
-};
-
-}
-
 // <coterie/replication/held_ranges.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -75841,6 +75793,11 @@ struct held_range {
     std::vector<range_peer> peers{};
 
     std::optional<steady_time> asked_all{};
+
+    [[nodiscard]] bool is_complete_on_majority() const noexcept {
+        const auto others = std::ranges::count_if(peers, &range_peer::was_complete);
+        return is_complete && 2 * static_cast<std::size_t>(others) >= peers.size();
+    }
 
     friend bool operator==(const held_range&, const held_range&) = default;
 };
@@ -75899,8 +75856,7 @@ public:
     std::string request_quorum(const auto& responds) {
         std::string name;
         for (held_range& r : ranges_) {
-            const auto others = std::ranges::count_if(r.peers, &range_peer::was_complete);
-            if (r.is_complete && 2 * static_cast<std::size_t>(others) >= r.peers.size()) continue;
+            if (r.is_complete_on_majority()) continue;
             for (range_peer& p : r.peers) {
                 if (p.was_complete && p.compared.has_value()) continue;
                 if (name.empty() || !responds(p.name)) name = p.name;
@@ -75968,7 +75924,13 @@ public:
     [[nodiscard]] std::optional<steady_time> current_as_of(std::uint64_t token,
                                                            steady_time now) const;
 
-    [[nodiscard]] std::optional<steady_time> repaired_as_of(steady_time now) const;
+    [[nodiscard]] std::optional<steady_time> repaired_as_of(steady_time now) const {
+        return compared_as_of(now,  true);
+    }
+
+    [[nodiscard]] std::optional<steady_time> majority_compared_as_of(steady_time now) const {
+        return compared_as_of(now,  false);
+    }
 
     [[nodiscard]] bool is_lost(const std::string& node) const noexcept {
         return std::ranges::find(lost_, node) != lost_.end();
@@ -76022,6 +75984,8 @@ private:
     }
     [[nodiscard]] bool is_lost(const range_peer& p) const noexcept { return is_lost(p.name); }
     [[nodiscard]] bool will_lack_writes(const ring_view& view, std::uint64_t token) const;
+    [[nodiscard]] std::optional<steady_time> compared_as_of(steady_time now,
+                                                            bool excuses_lost) const;
     range_peer* find(const comparison& c) noexcept;
     void add(held_range r);
 
@@ -76222,20 +76186,549 @@ inline std::optional<steady_time> held_ranges::current_as_of(std::uint64_t token
     return times[times.size() - others];
 }
 
-inline std::optional<steady_time> held_ranges::repaired_as_of(steady_time now) const {
+inline std::optional<steady_time> held_ranges::compared_as_of(steady_time now,
+                                                              bool excuses_lost) const {
     if (ranges_.empty()) return std::nullopt;
     std::optional<steady_time> earliest = now;
     std::vector<std::optional<steady_time>> times;
     for (const held_range& r : ranges_) {
         times.clear();
         for (const range_peer& p : r.peers)
-            if (!is_lost(p)) times.push_back(p.was_complete ? p.compared : std::nullopt);
+            if (!excuses_lost || !is_lost(p))
+                times.push_back(p.was_complete ? p.compared : std::nullopt);
         std::ranges::sort(times);
         const std::size_t others = std::min(times.size(), (r.peers.size() + 1) / 2);
         if (others > 0) earliest = std::min(earliest, times[times.size() - others]);
     }
     return earliest;
 }
+
+}
+
+// <coterie/replication/detail/leaderless/label_keeper.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+inline constexpr auto end_of_time = causality::hybrid_timestamp::from_word(~std::uint64_t{0});
+
+inline constexpr std::chrono::milliseconds clock_tolerance{1000};
+
+enum class store_standing : std::uint8_t {
+    usable,
+    unread,
+    catching_up,
+    awaiting_reports,
+    outdated,
+    of_other_cluster
+};
+
+struct label_report {
+    causality::hybrid_timestamp purgeable{};
+    causality::hybrid_timestamp repaired = end_of_time;
+    bool is_catching_up = false;
+};
+
+struct replica_facts {
+    const std::string& name;
+    const ring_view& view;
+    const held_ranges& ranges;
+    cluster_clock& clock;
+    bool may_have_old_view;
+    bool is_store_empty;
+};
+
+class label_keeper {
+public:
+    using timestamp = causality::hybrid_timestamp;
+    static constexpr std::chrono::seconds review_interval{1};
+
+    label_keeper(std::chrono::nanoseconds grace, bool compares) noexcept
+
+        : longest_absence_(
+              std::max<milliseconds>(std::chrono::floor<milliseconds>(grace), 4 * review_interval)),
+          compares_(compares) {}
+
+    void name_cluster(std::string_view name) noexcept {
+        if (label_.cluster_name == 0 && !name.empty()) label_.cluster_name = number_of(name);
+    }
+    void set_first_ring(std::uint64_t hash) noexcept { label_.first_ring = hash; }
+
+    bool await_label() noexcept {
+        const bool checks = compares_ || label_.cluster_name != 0;
+        if (checks) standing_ = store_standing::unread;
+        return checks;
+    }
+
+    void open(const std::optional<store_label>& found, bool is_restored, bool is_alone,
+              steady_time now);
+    void note_deletion(timestamp time) noexcept {
+        newest_deletion_ = std::max(newest_deletion_, time);
+    }
+
+    [[nodiscard]] store_standing standing() const noexcept { return standing_; }
+    [[nodiscard]] bool is_usable() const noexcept { return standing_ == store_standing::usable; }
+    [[nodiscard]] bool is_withheld() const noexcept {
+        return !is_usable() && standing_ != store_standing::catching_up;
+    }
+    [[nodiscard]] steady_time withheld_at() const noexcept { return withheld_at_; }
+    [[nodiscard]] expected<void, store_message_errc> verdict() const noexcept;
+    [[nodiscard]] std::string why_not_usable(const ring_view& view, const std::string& self,
+                                             const held_ranges& ranges, steady_time now) const;
+    [[nodiscard]] std::chrono::milliseconds longest_absence() const noexcept {
+        return longest_absence_;
+    }
+
+    [[nodiscard]] timestamp purgeable() const noexcept {
+        if (is_withheld()) return {};
+        return keeps_times() ? stored_->purgeable : end_of_time;
+    }
+
+    [[nodiscard]] std::optional<steady_time> next_review() const noexcept { return next_review_; }
+
+    bool review(const replica_facts& replica, steady_time now);
+
+    void judge(const replica_facts& replica, steady_time now);
+
+    std::optional<store_label> take_changed_label();
+
+    void note_failed_write() noexcept { stored_ = store_label(); }
+
+    [[nodiscard]] label_report report(const held_ranges& ranges) const noexcept;
+    void take_report(const std::string& from, const label_report& report, steady_time now);
+
+    [[nodiscard]] bool admits(const std::string& peer, steady_time now) const {
+        return !is_overdue_ || has_just_reported(peer, now);
+    }
+
+    [[nodiscard]] std::string find_unreported_peer(const ring_view& view, const std::string& self,
+                                                   const held_ranges& ranges,
+                                                   steady_time now) const;
+
+private:
+    using milliseconds = std::chrono::milliseconds;
+    static constexpr std::chrono::seconds report_lifetime{10};
+
+    struct peer_report {
+        steady_time received;
+        timestamp repaired;
+    };
+
+    [[nodiscard]] static milliseconds time_between(timestamp from, timestamp to) noexcept {
+        return milliseconds(to.word() >> 16) - milliseconds(from.word() >> 16);
+    }
+    [[nodiscard]] bool keeps_times() const noexcept { return compares_ && stored_.has_value(); }
+    [[nodiscard]] bool has_just_reported(const std::string& peer, steady_time now) const;
+    void note_repairs(const replica_facts& replica, steady_time now);
+    void advance_purgeable(const replica_facts& replica, steady_time now);
+    [[nodiscard]] timestamp repaired_in_ring(const replica_facts& replica) const;
+
+    milliseconds longest_absence_;
+    bool compares_;
+    store_standing standing_ = store_standing::usable;
+    store_label label_;
+    std::optional<store_label> stored_;
+    std::optional<steady_time> repaired_at_;
+    timestamp newest_deletion_;
+    bool is_overdue_ = false;
+    std::map<std::string, peer_report> reports_;
+    steady_time purgeable_held_until_;
+    steady_time withheld_at_ = steady_time::min();
+    std::optional<steady_time> next_review_;
+    steady_time next_reports_ = steady_time::min();
+};
+
+inline void label_keeper::open(const std::optional<store_label>& found, bool is_restored,
+                               bool is_alone, steady_time now) {
+    store_label label = found.value_or(store_label());
+
+    const auto adopt = [is_restored](std::uint64_t& stored, std::uint64_t own) {
+        if (stored == 0 || is_restored) stored = own;
+        return own == 0 || own == stored;
+    };
+    if (!adopt(label.cluster_name, label_.cluster_name) ||
+        !adopt(label.first_ring, label_.first_ring)) {
+        standing_ = store_standing::of_other_cluster;
+        return;
+    }
+    standing_ = store_standing::usable;
+    label_ = label;
+    stored_ = found;
+
+    if (label_.repaired == timestamp()) repaired_at_ = now;
+
+    purgeable_held_until_ = is_alone ? now : saturating_add(now, report_lifetime);
+    if (found.has_value()) next_review_ = now;
+}
+
+inline expected<void, store_message_errc> label_keeper::verdict() const noexcept {
+    if (standing_ == store_standing::outdated)
+        return unexpected(store_message_errc::outdated_store);
+    if (standing_ == store_standing::of_other_cluster)
+        return unexpected(store_message_errc::other_cluster);
+    return {};
+}
+
+inline std::string label_keeper::why_not_usable(const ring_view& view, const std::string& self,
+                                                const held_ranges& ranges, steady_time now) const {
+    if (const auto refusal = verdict(); !refusal.has_value()) return describe(refusal.error());
+    if (standing_ == store_standing::unread) return "has not read its store yet";
+    const std::string cause = "was down for longer than the grace period, and waits ";
+    if (standing_ != store_standing::awaiting_reports)
+        return cause + "until it has compared its ranges";
+    return cause + "for " + find_unreported_peer(view, self, ranges, now) +
+           ": start that node, or accept its loss";
+}
+
+inline bool label_keeper::review(const replica_facts& replica, steady_time now) {
+    next_review_.reset();
+    if (!keeps_times()) return false;
+    next_review_ = saturating_add(now, review_interval);
+
+    judge(replica, now);
+    note_repairs(replica, now);
+    judge(replica, now);
+    if (now < next_reports_) return false;
+
+    advance_purgeable(replica, now);
+    std::erase_if(reports_, [&](const auto& report) {
+        return !replica.view.has_node(report.first) && !has_just_reported(report.first, now);
+    });
+    const auto routine = std::min<milliseconds>(longest_absence_ / 16, std::chrono::minutes(1));
+    next_reports_ = saturating_add(now, is_overdue_ ? review_interval : routine);
+    return true;
+}
+
+inline void label_keeper::judge(const replica_facts& replica, steady_time now) {
+    if (!keeps_times()) return;
+
+    const auto age_of = [&](timestamp time) {
+        return time_between(time, replica.clock.future(now));
+    };
+    const bool was_overdue = is_overdue_;
+    is_overdue_ = repaired_at_.has_value()
+                      ? now - *repaired_at_ > longest_absence_
+                      : std::chrono::abs(age_of(label_.repaired)) > longest_absence_;
+
+    if (is_overdue_ != was_overdue) next_reports_ = now;
+
+    store_standing next = store_standing::usable;
+    if (is_overdue_ && label_.repaired < label_.purgeable) {
+        next = store_standing::outdated;
+    } else if (is_overdue_ && age_of(label_.served) > longest_absence_) {
+        const bool has_all_reports =
+            find_unreported_peer(replica.view, replica.name, replica.ranges, now).empty();
+        next = has_all_reports ? store_standing::catching_up : store_standing::awaiting_reports;
+    }
+    if (next != standing_ && !is_withheld()) withheld_at_ = now;
+    standing_ = next;
+}
+
+inline void label_keeper::note_repairs(const replica_facts& replica, steady_time now) {
+    if (replica.clock.awaits_time()) return;
+    bool serves = is_usable();
+    if (!replica.may_have_old_view && !is_withheld()) {
+        repaired_at_ = std::max(repaired_at_, replica.ranges.majority_compared_as_of(now));
+
+        const std::optional<steady_time> caught_up = replica.ranges.repaired_as_of(now);
+        serves = serves || (caught_up.has_value() && now - *caught_up <= longest_absence_);
+    }
+
+    if (replica.is_store_empty) repaired_at_ = now;
+    if (serves) label_.served = replica.clock.believed_before({}, now);
+    if (!repaired_at_.has_value()) return;
+
+    const auto age = std::chrono::ceil<milliseconds>(now - *repaired_at_);
+    label_.repaired = replica.clock.believed_before(age + 2 * clock_tolerance, now);
+}
+
+inline void label_keeper::advance_purgeable(const replica_facts& replica, steady_time now) {
+    if (replica.may_have_old_view || is_withheld()) return;
+    if (now < purgeable_held_until_ || newest_deletion_ <= label_.purgeable) return;
+    const auto repaired =
+        std::min(repaired_in_ring(replica), replica.clock.believed_before({}, now));
+    const auto half = static_cast<std::uint64_t>(longest_absence_.count() / 2);
+    const auto limit =
+        timestamp::from_word(repaired.word() - std::min(repaired.word(), half << 16));
+    label_.purgeable = std::max(label_.purgeable, std::min(newest_deletion_, limit));
+}
+
+inline auto label_keeper::repaired_in_ring(const replica_facts& replica) const -> timestamp {
+    const placement::hash_ring& ring = replica.view.now();
+    timestamp earliest = end_of_time;
+    std::vector<timestamp> times;
+    std::uint64_t token = 0;
+    do {
+        times.clear();
+        for (const placement::node_index n : ring.replicas(token)) {
+            const std::string& name = ring.nodes()[n].name;
+            if (name == replica.name)
+                times.push_back(report(replica.ranges).repaired);
+            else if (!replica.ranges.is_lost(name))
+                times.push_back(reports_.contains(name) ? reports_.at(name).repaired : timestamp());
+        }
+        std::ranges::sort(times);
+        if (!times.empty()) earliest = std::min(earliest, times[(times.size() - 1) / 2]);
+        token = ring.same_until(token) + 1;
+    } while (token != 0);
+    return earliest;
+}
+
+inline std::optional<store_label> label_keeper::take_changed_label() {
+    if (!stored_.has_value()) return std::nullopt;
+    const store_label stored = *stored_;
+    const auto has_moved = [&](timestamp store_label::* time) {
+        return std::chrono::abs(time_between(stored.*time, label_.*time)) > longest_absence_ / 256;
+    };
+    const bool has_changed = stored.cluster_name != label_.cluster_name ||
+                             stored.first_ring != label_.first_ring ||
+                             has_moved(&store_label::served) || has_moved(&store_label::repaired) ||
+                             has_moved(&store_label::purgeable);
+    if (!has_changed) return std::nullopt;
+    stored_ = label_;
+    return label_;
+}
+
+inline label_report label_keeper::report(const held_ranges& ranges) const noexcept {
+    const timestamp repaired = ranges.complete() == ranges.size() ? label_.repaired : timestamp();
+    return {.purgeable = label_.purgeable,
+            .repaired = keeps_times() ? repaired : end_of_time,
+            .is_catching_up = is_overdue_ && standing_ != store_standing::outdated};
+}
+
+inline void label_keeper::take_report(const std::string& from, const label_report& report,
+                                      steady_time now) {
+    label_.purgeable = std::max(label_.purgeable, report.purgeable);
+    if (report.is_catching_up) purgeable_held_until_ = saturating_add(now, report_lifetime);
+    if (keeps_times()) reports_[from] = {.received = now, .repaired = report.repaired};
+}
+
+inline bool label_keeper::has_just_reported(const std::string& peer, steady_time now) const {
+    const auto report = reports_.find(peer);
+    return report != reports_.end() && now - report->second.received <= report_lifetime;
+}
+
+inline std::string label_keeper::find_unreported_peer(const ring_view& view,
+                                                      const std::string& self,
+                                                      const held_ranges& ranges,
+                                                      steady_time now) const {
+    for (const placement::node& n : view.now().nodes())
+        if (n.name != self && !has_just_reported(n.name, now) && !ranges.is_lost(n.name))
+            return n.name;
+    return {};
+}
+
+}
+
+// <coterie/replication/detail/leaderless/replica_readiness.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+std::vector<std::string> missing_for_quorum(const placement::hash_ring& ring, const auto& counts) {
+    std::uint64_t token = 0;
+    do {
+        const auto replicas = ring.replicas(token);
+        std::vector<std::string> missing;
+        for (const placement::node_index n : replicas)
+            if (!counts(ring.nodes()[n].name)) missing.push_back(ring.nodes()[n].name);
+        if (!missing.empty() && 2 * missing.size() >= replicas.size()) return missing;
+        token = ring.same_until(token) + 1;
+    } while (token != 0);
+    return {};
+}
+
+class replica_readiness {
+public:
+    static constexpr std::chrono::milliseconds probe_interval{100};
+
+    bool begin_probes(steady_time since, steady_time now) noexcept {
+        if (probed_at_ >= since && now < probed_at_ + probe_interval) return false;
+        probed_at_ = now;
+        return true;
+    }
+
+    bool probe(const std::string& name, steady_time since) {
+        probed_node& node = nodes_[name];
+        if (node.responded_at >= since) return false;
+        if (node.unanswered++ == 0) node.first_unanswered = probed_at_;
+        return true;
+    }
+    void take_response(const std::string& from, bool has_newer_view, steady_time now) {
+        const auto node = nodes_.find(from);
+        if (node == nodes_.end()) return;
+        node->second = {.responded_at = has_newer_view ? steady_time::min() : now,
+                        .has_newer_view = has_newer_view};
+    }
+    void forget_responses() noexcept { nodes_.clear(); }
+
+    void trust_store() noexcept { is_store_intact_ = true; }
+
+    [[nodiscard]] bool has_responded(const std::string& name, steady_time since) const {
+        return at(name).responded_at >= since;
+    }
+
+    [[nodiscard]] bool seems_up(const std::string& name, bool is_reachable, steady_time now) const {
+
+        if (now >= saturating_add(probed_at_, std::chrono::seconds(15))) return is_reachable;
+        const probed_node node = at(name);
+        if (is_silent(node) || node.has_newer_view) return false;
+        return is_reachable || (nodes_.contains(name) && node.unanswered == 0);
+    }
+
+    [[nodiscard]] bool has_own_keys(const held_ranges& ranges) const {
+
+        const bool has_old_range = !std::ranges::all_of(ranges.all(), &held_range::is_new);
+        const auto is_served = [&](const held_range& r) {
+            return r.is_complete || (r.is_new && has_old_range);
+        };
+        return (is_store_intact_ || was_ready_) && std::ranges::all_of(ranges.all(), is_served);
+    }
+
+    [[nodiscard]] std::string find_awaited(const placement::hash_ring& ring,
+                                           const held_ranges& ranges, bool compares,
+                                           steady_time since) const {
+        const auto shares_view = [this](const std::string& name) {
+            return !at(name).has_newer_view;
+        };
+        if (const auto ahead = missing_for_quorum(ring, shares_view); !ahead.empty())
+            return "waits for the newer view of " + ahead.back();
+        if (was_ready_) return {};
+
+        const auto is_decided = [&](const std::string& name) {
+            return has_responded(name, since) || is_silent(at(name));
+        };
+        if (const auto open = missing_for_quorum(ring, is_decided); !open.empty())
+            return "waits for a quorum: no response from " + open.back();
+        for (const held_range& r : ranges.all()) {
+            if (!compares || r.is_complete_on_majority()) continue;
+            for (const range_peer& p : r.peers)
+                if (!p.compared.has_value() && !is_silent(at(p.name)))
+                    return "waits to compare its ranges with " + p.name;
+        }
+        return {};
+    }
+
+    [[nodiscard]] bool was_ready() const noexcept { return was_ready_; }
+    void note_ready() noexcept { was_ready_ = true; }
+
+    [[nodiscard]] bool has_compared(const held_ranges& ranges) const {
+        return was_compared_ && std::ranges::all_of(ranges.all(), [](const held_range& r) {
+                   return r.is_complete || r.is_new;
+               });
+    }
+    void set_compared(bool is_compared) noexcept { was_compared_ = is_compared; }
+
+private:
+    struct probed_node {
+        steady_time responded_at = steady_time::min();
+        steady_time first_unanswered{};
+        std::uint64_t unanswered = 0;
+        bool has_newer_view = false;
+    };
+
+    [[nodiscard]] probed_node at(const std::string& name) const {
+        const auto node = nodes_.find(name);
+        return node == nodes_.end() ? probed_node() : node->second;
+    }
+
+    [[nodiscard]] bool is_silent(const probed_node& node) const noexcept {
+        return node.unanswered > 3 && probed_at_ - node.first_unanswered >= std::chrono::seconds(1);
+    }
+
+    std::map<std::string, probed_node> nodes_;
+    steady_time probed_at_ = steady_time::min();
+    bool is_store_intact_ = false;
+    bool was_ready_ = false;
+    bool was_compared_ = false;
+};
+
+}
+
+// <coterie/replication/detail/leaderless/store_mark.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+class view_marks {
+public:
+    view_marks() = default;
+    view_marks(const hash_key& secret, const std::string& node, const ring_view& view)
+        : number_(view.number()), settled_(view.settled()) {
+        std::uint64_t ranges = 0;
+        for (std::uint64_t first = 0;;) {
+            const std::uint64_t last = view.now().same_until(first);
+
+            for (const placement::node_index n : view.now().replicas(first))
+                ranges += hash_of(secret, last, view.now().nodes()[n].name);
+            first = last + 1;
+            if (first == 0) break;
+        }
+        complete_in_0_2_ = (ranges + hash_of(secret, node, settled_)) >> 2 | incomplete_mark;
+
+        const std::uint64_t excess = settled_ - std::min(settled_, largest_number);
+        ring_ = (ranges + hash_of(secret, node, excess)) & ring_mask;
+    }
+
+    [[nodiscard]] std::uint64_t make(bool is_complete) const noexcept {
+        return has_view | (number_ != settled_ ? changing : 0) | (is_complete ? complete : 0) |
+               std::min(settled_, largest_number) << number_shift | ring_;
+    }
+
+    [[nodiscard]] bool is_complete(std::uint64_t mark) const noexcept {
+        if (!names_view(mark)) return mark != 0 && (mark == complete_in_0_2_ || mark == settled_);
+        return (mark | changing) == (make(true) | changing);
+    }
+
+    [[nodiscard]] std::uint64_t later_view(std::uint64_t mark) const noexcept {
+        if (!names_view(mark)) return 0;
+        const bool was_changing = (mark & changing) != 0;
+
+        if (!was_changing && (mark & ring_mask) == ring_) return 0;
+        const std::uint64_t number =
+            (mark >> number_shift & largest_number) + (was_changing ? 1 : 0);
+        return number > number_ ? number : 0;
+    }
+
+private:
+
+    [[nodiscard]] bool names_view(std::uint64_t mark) const noexcept {
+        return mark >= has_view && mark < incomplete_mark && mark != settled_;
+    }
+
+    static constexpr std::uint64_t has_view = std::uint64_t{1} << 61;
+    static constexpr std::uint64_t changing = std::uint64_t{1} << 60;
+    static constexpr std::uint64_t complete = std::uint64_t{1} << 59;
+    static constexpr unsigned number_shift = 35;
+    static constexpr std::uint64_t largest_number = (std::uint64_t{1} << 24) - 1;
+    static constexpr std::uint64_t ring_mask = (std::uint64_t{1} << number_shift) - 1;
+
+    std::uint64_t number_ = 0;
+    std::uint64_t settled_ = 0;
+    std::uint64_t ring_ = 0;
+    std::uint64_t complete_in_0_2_ = 0;
+};
+
+}
+
+// <coterie/replication/detail/leaderless/token_filter.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
+
+class token_filter {
+public:
+    constexpr void insert(std::uint64_t token) noexcept {
+        const std::uint64_t at = coterie::detail::mix64(token);
+        words_[at % size] |= std::uint64_t{1} << (at >> 58);
+    }
+    [[nodiscard]] constexpr bool contains(std::uint64_t token) const noexcept {
+        const std::uint64_t at = coterie::detail::mix64(token);
+        return (words_[at % size] >> (at >> 58) & 1) != 0;
+    }
+    constexpr void insert(const token_filter& other) noexcept {
+        for (std::size_t i = 0; i < size; ++i) words_[i] |= other.words_[i];
+    }
+    [[nodiscard]] constexpr bool empty() const noexcept { return words_ == decltype(words_){}; }
+    constexpr void clear() noexcept { words_.fill(0); }
+
+private:
+    static constexpr std::size_t size = 64;
+
+    std::array<std::uint64_t, size> words_{};
+};
 
 }
 
@@ -77834,7 +78327,7 @@ public:
     void run_on(const host_traits& host) noexcept {
         identity_.boot += coterie::detail::mix64(host.boot);
         limits_ = detail::payload_limits(host);
-        name_cluster(host.cluster);
+        label_.name_cluster(host.cluster);
     }
 
     void start(steady_time now, output& out);
@@ -77865,20 +78358,7 @@ private:
         label,
         other
     };
-
-    enum class standing : std::uint8_t {
-        usable,
-        unread,
-        catching_up,
-        awaiting_reports,
-        outdated,
-        of_other_cluster
-    };
-
-    struct peer_report {
-        steady_time received;
-        causality::hybrid_timestamp repaired;
-    };
+    using standing = detail::store_standing;
 
     struct task {
         purpose what;
@@ -77934,9 +78414,12 @@ private:
     std::string hand_off_all(const auto& is_reachable, steady_time now);
     [[nodiscard]] bool has_keys_of_others() const;
     std::string why_not_ready(steady_time since, steady_time now, output& out);
+    std::string why_not_healthy(steady_time since, steady_time now, output& out);
+    std::string find_own_fault(steady_time since, steady_time now, output& out);
+    [[nodiscard]] std::string find_unsettled() const;
+    std::string compare_for_majority(steady_time since, steady_time now);
     [[nodiscard]] std::vector<peer_wait> waits(const auto& is_reachable, steady_time now) const;
-    [[nodiscard]] std::vector<std::string> missing_for_quorum(const auto& responds) const;
-    void probe_replicas(steady_time since, steady_time now, output& out);
+    void probe_replicas(steady_time since, output& out);
     [[nodiscard]] std::uint64_t disk_errors() const noexcept {
         return counts_.no_space + counts_.store_failures;
     }
@@ -77953,6 +78436,14 @@ private:
     bool defer(const address& from, const message& m, steady_time now);
     void resume_deferred(steady_time now, output& out);
     void handle(const address& from, const message& m, steady_time now, output& out);
+    void on_read(const message& m, const read_request<Key>& read, const address& from,
+                 steady_time now, output& out);
+    void on_write(const message& m, const write_request<Key, Value>& write, const address& from,
+                  steady_time now, output& out);
+    void on_update(const message& m, const update_request<Key, Value>& update, const address& from,
+                   steady_time now, output& out);
+    void on_refusal(const message& m, refusal why, const address& from, steady_time now,
+                    output& out);
     void on_failure(const task& t, store_result<Key, Value>& result, steady_time now, output& out);
     void refuse(const std::string& to, std::uint64_t request, refusal why, output& out);
     [[nodiscard]] std::optional<refusal> objection(const message& m) const;
@@ -78008,33 +78499,18 @@ private:
     }
 
     [[nodiscard]] bool is_paused() const noexcept {
-        return may_have_old_view() || is_store_withheld();
+        return may_have_old_view() || label_.is_withheld();
     }
     void on_mark(std::uint64_t mark);
     bool judge_mark(steady_time now, output& out);
     void update_mark(bool is_complete, output& out);
     void tell_ready(output& out);
 
-    void name_cluster(std::string_view name) noexcept {
-        if (label_.cluster_name == 0 && !name.empty()) label_.cluster_name = number_of(name);
-    }
-    [[nodiscard]] bool is_store_withheld() const noexcept {
-        return standing_ != standing::usable && standing_ != standing::catching_up;
-    }
-    [[nodiscard]] expected<void, error> store_verdict() const noexcept;
-    [[nodiscard]] std::string why_store_not_usable(steady_time now) const;
-    [[nodiscard]] std::chrono::milliseconds longest_absence() const noexcept;
-    [[nodiscard]] causality::hybrid_timestamp purgeable() const noexcept;
-    [[nodiscard]] causality::hybrid_timestamp repaired_to_report() const noexcept;
-    [[nodiscard]] causality::hybrid_timestamp repaired_in_ring() const;
-    [[nodiscard]] bool has_just_reported(const std::string& peer, steady_time now) const;
-    [[nodiscard]] std::string find_unreported_peer(steady_time now) const;
+    [[nodiscard]] detail::replica_facts facts() const;
     void on_label(const std::optional<store_label>& found, steady_time now, output& out);
+    void judge_store(steady_time now);
     void review_store(steady_time now, output& out);
-    void judge_absence(steady_time now);
-    void note_repairs(steady_time now);
-    void advance_purgeable(steady_time now);
-    void write_label(output& out);
+    void review_store_if_due(steady_time now, output& out);
     void send_report(const std::string& to, std::uint64_t request, output& out);
     bool take_report(const address& from, const message& m, steady_time now, output& out);
     bool admits(const address& peer, steady_time now, output& out);
@@ -78056,7 +78532,6 @@ private:
     std::optional<steady_time> next_sync_;
     detail::token_filter unsynced_keys_,
         syncing_keys_;
-    static constexpr std::uint64_t tolerance = 1000;
     std::uint64_t life_ = 0;
     std::uint64_t lives_ = 0;
 
@@ -78092,19 +78567,7 @@ private:
     static constexpr std::uint64_t report_request =
         message::replica_request | (clock_probe_bit - 1);
     static constexpr std::uint64_t report_response = report_request - 1;
-    static constexpr std::chrono::seconds review_interval{1};
-    static constexpr std::chrono::seconds report_lifetime{10};
-    standing standing_ = standing::usable;
-    store_label label_;
-    std::optional<store_label> stored_label_;
-    std::optional<steady_time> repaired_at_;
-    causality::hybrid_timestamp newest_deletion_;
-    bool is_overdue_ = false;
-    std::map<std::string, peer_report> reports_;
-    steady_time purgeable_held_until_;
-    steady_time withheld_at_ = steady_time::min();
-    std::optional<steady_time> next_review_;
-    steady_time next_reports_ = steady_time::min();
+    detail::label_keeper label_{options_.grace, compares()};
 
     std::optional<steady_time> next_page_;
     std::optional<std::pair<std::uint64_t, Key>> page_end_;
@@ -78117,16 +78580,12 @@ private:
     static constexpr std::size_t most_scans = 64;
     std::vector<scan_slot> scans_;
 
-    static constexpr std::chrono::milliseconds poll_interval{100};
+    static constexpr std::chrono::milliseconds redirect_interval{100};
     bool is_closed_ = false;
     steady_time next_redirect_ = steady_time::min();
-    steady_time probed_at_ = steady_time::min();
-    steady_time probed_since_ =
-        steady_time::min();
-    std::map<std::string, steady_time> responded_at_;
+    detail::replica_readiness readiness_;
     std::uint64_t errors_before_probe_ = 0;
     std::uint64_t errors_overcome_ = 0;
-    bool was_ready_ = false;
 
     std::set<std::uint64_t> oversize_;
     detail::part_sender sent_parts_;
@@ -78146,21 +78605,35 @@ using causality::replica_id;
 }
 
 struct succession {
+    static constexpr std::uint64_t claim_bit = 1;
+
+    static constexpr std::uint64_t directory_rank = claim_bit;
+
+    static constexpr std::uint64_t reclaim_step = 2;
+    static constexpr std::uint64_t backoff_slots = 64;
+
+    static constexpr std::uint64_t grant_step = 1024;
+
     std::uint64_t rank = 0;
     replica_id heir{};
     COTERIE_FIELDS(rank, heir)
 
     [[nodiscard]] bool has_heir() const noexcept { return heir != replica_id(); }
 
-    [[nodiscard]] bool is_granted() const noexcept { return has_heir() && rank % 2 == 0; }
-    [[nodiscard]] static succession claimed_by(const replica_id& id) noexcept { return {1, id}; }
+    [[nodiscard]] bool has_begun() const noexcept { return rank > 0; }
+
+    [[nodiscard]] bool is_granted() const noexcept { return has_heir() && (rank & claim_bit) == 0; }
+    [[nodiscard]] static succession claimed_by(const replica_id& id) noexcept {
+        return {directory_rank, id};
+    }
 
     [[nodiscard]] succession reclaimed_by(const replica_id& id) const noexcept {
-        return {(rank + 2 + hash_of(hash_key(), id, rank) % 64) | 1U, id};
+        const std::uint64_t backoff = hash_of(hash_key(), id, rank) % backoff_slots;
+        return {(rank + reclaim_step + backoff) | claim_bit, id};
     }
 
     [[nodiscard]] succession granted_to(const replica_id& id) const noexcept {
-        return {(rank | 1023U) + 1, id};
+        return {(rank / grant_step + 1) * grant_step, id};
     }
 
     void merge(const succession& other) noexcept {
@@ -78885,6 +79358,13 @@ public:
     }
     [[nodiscard]] std::vector<std::string> peers() const;
 
+    [[nodiscard]] bool is_present(const link& peer) const {
+        const ledger& handoffs = state().handoffs;
+
+        const bool has_returned = peer.has_id() && !handoffs.at(peer.id()).is_gone;
+        return !peer.has_left && (has_returned || !handoffs.is_gone(peer.at));
+    }
+
     [[nodiscard]] const std::map<std::string, std::uint64_t>& absent() const noexcept {
         return absent_;
     }
@@ -78912,6 +79392,11 @@ public:
     [[nodiscard]] std::vector<std::string> peers_before(std::uint64_t round,
                                                         std::uint64_t position = 0) const;
     [[nodiscard]] bool is_complete() const noexcept { return own_.level == data_level::complete; }
+
+    void declare_complete() noexcept {
+        own_.level = data_level::complete;
+        may_be_far_behind_ = false;
+    }
 
     [[nodiscard]] std::string find_awaited() const;
 
@@ -79214,6 +79699,23 @@ private:
 
 }
 
+// <coterie/core/detail/call_access.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::detail {
+
+struct call_access {
+    static call_table& calls_of(any_hosted& target) { return target.calls_; }
+    static host& host_of(any_hosted& target) { return *target.host_; }
+
+    static void pass_on([[maybe_unused]] any_hosted* target) {
+#ifdef __cpp_exceptions
+        if (target == nullptr) throw;
+        target->host_->keep_exception();
+#endif
+    }
+};
+
+}
+
 // <coterie/replication/replicator_options.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
@@ -79306,8 +79808,10 @@ public:
         if (!quorum_.is_reached(replica)) return unexpected(error{.code = call_errc::timed_out});
         const auto update = [&](auto&& change) -> request {
             const auto number = replica.update(change, options_, now, out);
-            if (!number.has_value()) return not_applied(call_errc::failed, number.error());
-            return *number;
+            if (number.has_value()) return *number;
+            const bool lacks_quota = number.error() == crdt::crdt_errc::not_enough_quota;
+            return not_applied(call_errc::failed, number.error(),
+                               lacks_quota ? replica.why_quota_is_withheld() : "");
         };
         if constexpr (ToPeer) {
             const auto to = replica.id_of(peer_);
@@ -79530,6 +80034,13 @@ public:
 
     void remove_peer(const std::string& name) {
         self().call([&name](auto& replica, steady_time, auto&) { replica.remove_peer(name); });
+        auto& node = coterie::detail::call_access::host_of(self());
+        for (const peer_wait& wait : node.waits()) {
+
+            const bool is_unmet = wait.cause == wait_cause::contact &&
+                                  (wait.protocol.empty() || wait.protocol == "members");
+            if (is_unmet && wait.peer == name) node.give_up_on(name);
+        }
     }
 
 private:
@@ -79599,6 +80110,8 @@ public:
         const crdt::bounded_counter<>& counter) const;
 
     [[nodiscard]] std::vector<std::string> awaited_nodes() const;
+
+    [[nodiscard]] std::string why_quota_is_withheld() const;
 
     std::optional<std::string> reclaim_quota(const std::string& name, std::uint64_t round,
                                              steady_time now, output& out);
@@ -79740,6 +80253,8 @@ private:
         if (inheritance::has_quota && name != name_) header_.witnesses.insert(name);
     }
     [[nodiscard]] std::vector<std::string> absent_witnesses() const;
+
+    [[nodiscard]] std::vector<std::string> silent_witnesses() const;
     void review_claims(steady_time now);
     void advance_claims(steady_time now, output& out);
 
@@ -79772,6 +80287,7 @@ private:
     steady_time alone_until_;
     bool has_data_ = false;
     bool has_heard_peers_ = false;
+    bool has_reported_ready_ = false;
 
     std::optional<persist_token> ready_at_;
 };
@@ -81481,6 +81997,25 @@ private:
     write_options options_;
 };
 
+class health_call
+    : public coterie::detail::call_type<void, request_error, coterie::detail::call_effect::none,
+                                        coterie::detail::call_series::polled> {
+public:
+    static constexpr bool ends_at_stop = true;
+
+    std::optional<result> poll(auto& map, steady_time now, auto& out) {
+        if (!since_.has_value()) since_ = now;
+        awaited_ = map.why_not_healthy(*since_, now, out);
+        if (!awaited_.empty()) return std::nullopt;
+        return result();
+    }
+    [[nodiscard]] const std::string& awaited() const noexcept { return awaited_; }
+
+private:
+    std::optional<steady_time> since_;
+    std::string awaited_;
+};
+
 }
 
 // <coterie/replication/map_calls.hpp>
@@ -81524,6 +82059,11 @@ public:
         return this->starter().start(
             detail::map_write<Key, Value>(std::move(key), std::move(update), options), timeout,
             std::forward<Token>(token));
+    }
+
+    template <class Token>
+    auto wait_until_healthy(saturated_nanoseconds timeout, Token&& token) const {
+        return this->starter().start(detail::health_call(), timeout, std::forward<Token>(token));
     }
 
 protected:
@@ -81606,11 +82146,9 @@ void basic_replica<Key, Value, Mistakes>::start(steady_time now, output& out) {
     items_ = item_set(life_, identity_.secret, {.timeout = options_.compare_retry});
     items_.run_on({.limits = limits_});
     rejoin_at_ = saturating_add(now, options_.rejoin_delay);
-    if (compares() || label_.cluster_name != 0) {
 
-        standing_ = standing::unread;
+    if (label_.await_label())
         ask({.action = store_action::read_mark}, {.what = purpose::mark}, out);
-    }
     if (compares()) {
         ask_for_page(out);
     } else if (options_.page_interval.count() > 0) {
@@ -81741,7 +82279,7 @@ void basic_replica<Key, Value, Mistakes>::on_comparison(const message& m, const 
                                                         const address& from, steady_time now,
                                                         output& out) {
 
-    if (!is_mark_judged_ || is_store_withheld()) return;
+    if (!is_mark_judged_ || label_.is_withheld()) return;
     if (!c.part.is_answer) {
 
         if (!c.is_complete) rejoin_at_ = steady_time::min();
@@ -81793,6 +82331,8 @@ void basic_replica<Key, Value, Mistakes>::on_fetched(const message& m,
                                                      const fetch_answer<Key, Value>& f,
                                                      const address& from, steady_time now,
                                                      output& out) {
+    if (m.request == message::replica_request)
+        readiness_.take_response(from, m.ring > view_.number(), now);
     const auto c = std::ranges::find_if(comparisons_, [&](const comparison& x) {
         return x.request == m.request && x.what.peer == from;
     });
@@ -81968,7 +82508,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_hint_value(const task& t, const Value& value,
                                                         bool is_held, steady_time now,
                                                         output& out) {
-    if (is_store_withheld() || !admits(t.from, now, out))
+    if (label_.is_withheld() || !admits(t.from, now, out))
         return hints_.call_again(t.from, saturating_add(now, options_.hint_retry));
 
     if (is_held && clock_->awaits_time())
@@ -82058,206 +82598,60 @@ void basic_replica<Key, Value, Mistakes>::hand_over(const stored_entry<Key, Valu
 // <coterie/replication/impl/leaderless/replica_label.hpp>
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
-namespace detail {
-
-inline constexpr auto end_of_time = causality::hybrid_timestamp::from_word(~std::uint64_t{0});
-
-[[nodiscard]] constexpr std::chrono::milliseconds time_between(
-    causality::hybrid_timestamp from, causality::hybrid_timestamp to) noexcept {
-    return std::chrono::milliseconds(to.word() >> 16) -
-           std::chrono::milliseconds(from.word() >> 16);
-}
-
-}
-
 template <class Key, replicated_value Value, class Mistakes>
-auto basic_replica<Key, Value, Mistakes>::store_verdict() const noexcept -> expected<void, error> {
-    if (standing_ == standing::outdated) return unexpected(error::outdated_store);
-    if (standing_ == standing::of_other_cluster) return unexpected(error::other_cluster);
-    return {};
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::why_store_not_usable(steady_time now) const {
-    if (const auto verdict = store_verdict(); !verdict.has_value())
-        return describe(verdict.error());
-    if (standing_ == standing::unread) return "has not read its store yet";
-    const std::string cause = "was down for longer than the grace period, and waits ";
-    if (standing_ == standing::awaiting_reports)
-        return cause + "for " + find_unreported_peer(now) + ": start that node, or accept its loss";
-    return cause + "until it has compared its ranges";
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::chrono::milliseconds basic_replica<Key, Value, Mistakes>::longest_absence() const noexcept {
-
-    const auto grace = std::chrono::floor<std::chrono::milliseconds>(options_.grace);
-    return std::max<std::chrono::milliseconds>(grace, 4 * review_interval);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::purgeable() const noexcept {
-    if (is_store_withheld()) return {};
-    return compares() && stored_label_.has_value() ? stored_label_->purgeable : detail::end_of_time;
+detail::replica_facts basic_replica<Key, Value, Mistakes>::facts() const {
+    return {.name = identity_.name,
+            .view = view_,
+            .ranges = ranges_,
+            .clock = *clock_,
+            .may_have_old_view = may_have_old_view(),
+            .is_store_empty = is_indexed_ && items_.status().items == 0};
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::on_label(const std::optional<store_label>& found,
                                                    steady_time now, output& out) {
     counts_.store_unchecked = found.has_value() ? 0 : 1;
-    store_label label = found.value_or(store_label());
-
-    const auto adopt = [this](std::uint64_t& stored, std::uint64_t own) {
-        if (stored == 0 || options_.is_restored) stored = own;
-        return own == 0 || own == stored;
-    };
-    if (adopt(label.cluster_name, label_.cluster_name) &&
-        adopt(label.first_ring, label_.first_ring)) {
-        standing_ = standing::usable;
-        label_ = label;
-        stored_label_ = found;
-
-        if (label_.repaired == causality::hybrid_timestamp()) repaired_at_ = now;
-
-        purgeable_held_until_ = clock_->is_alone() ? now : saturating_add(now, report_lifetime);
-        if (found.has_value()) next_review_ = now;
-        if (found.has_value() && compares()) judge_absence(now);
-    } else {
-        standing_ = standing::of_other_cluster;
-    }
+    label_.open(found, options_.is_restored, clock_->is_alone(), now);
+    if (label_.is_usable()) judge_store(now);
     resume_deferred(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::judge_store(steady_time now) {
+    const standing before = label_.standing();
+    label_.judge(facts(), now);
+    if (label_.standing() != before) compare_now(now);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::review_store(steady_time now, output& out) {
-    next_review_.reset();
-    if (!stored_label_.has_value()) return;
-    if (!compares()) return write_label(out);
-    next_review_ = saturating_add(now, review_interval);
+    const standing before = label_.standing();
+    const bool are_reports_due = label_.review(facts(), now);
+    if (label_.standing() != before) compare_now(now);
+    for (const placement::node& n : view_.now().nodes())
+        if (are_reports_due && n.name != identity_.name) send_report(n.name, report_request, out);
 
-    judge_absence(now);
-    note_repairs(now);
-    judge_absence(now);
-
-    if (now >= next_reports_) {
-        advance_purgeable(now);
-        std::erase_if(reports_, [&](const auto& report) {
-            return !view_.has_node(report.first) && !has_just_reported(report.first, now);
-        });
-        const auto routine =
-            std::min<std::chrono::milliseconds>(longest_absence() / 16, std::chrono::minutes(1));
-        next_reports_ = saturating_add(now, is_overdue_ ? review_interval : routine);
-        for (const placement::node& n : view_.now().nodes())
-            if (n.name != identity_.name) send_report(n.name, report_request, out);
-    }
-    write_label(out);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::judge_absence(steady_time now) {
-
-    const auto age_of_label = [&](causality::hybrid_timestamp time) {
-        return detail::time_between(time, clock_->future(now));
-    };
-    const bool was_overdue = is_overdue_;
-    is_overdue_ = repaired_at_.has_value()
-                      ? now - *repaired_at_ > longest_absence()
-                      : std::chrono::abs(age_of_label(label_.repaired)) > longest_absence();
-
-    if (is_overdue_ != was_overdue) next_reports_ = now;
-
-    standing next = standing::usable;
-    if (is_overdue_ && label_.repaired < label_.purgeable)
-        next = standing::outdated;
-    else if (is_overdue_ && age_of_label(label_.served) > longest_absence())
-        next =
-            find_unreported_peer(now).empty() ? standing::catching_up : standing::awaiting_reports;
-
-    if (next == standing_) return;
-    if (!is_store_withheld()) withheld_at_ = now;
-    standing_ = next;
-    compare_now(now);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::note_repairs(steady_time now) {
-    if (clock_->awaits_time()) return;
-    if (!is_paused()) repaired_at_ = std::max(repaired_at_, ranges_.repaired_as_of(now));
-
-    if (is_indexed_ && items_.status().items == 0) repaired_at_ = now;
-    if (standing_ == standing::usable) label_.served = clock_->believed_before({}, now);
-    if (!repaired_at_.has_value()) return;
-
-    const std::chrono::milliseconds margin(tolerance);
-
-    const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - *repaired_at_);
-    label_.repaired = clock_->believed_before(age + 2 * margin, now);
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::advance_purgeable(steady_time now) {
-    if (is_paused() || now < purgeable_held_until_ || newest_deletion_ <= label_.purgeable) return;
-    const auto repaired = std::min(repaired_in_ring(), clock_->believed_before({}, now));
-    const auto half = static_cast<std::uint64_t>(longest_absence().count() / 2);
-    const auto limit = causality::hybrid_timestamp::from_word(
-        repaired.word() - std::min(repaired.word(), half << 16));
-    label_.purgeable = std::max(label_.purgeable, std::min(newest_deletion_, limit));
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::repaired_in_ring() const {
-    const placement::hash_ring& ring = view_.now();
-    causality::hybrid_timestamp earliest = detail::end_of_time;
-    std::vector<causality::hybrid_timestamp> times;
-    std::uint64_t token = 0;
-    do {
-        times.clear();
-        for (const placement::node_index n : ring.replicas(token)) {
-            const std::string& name = ring.nodes()[n].name;
-            if (name == identity_.name)
-                times.push_back(repaired_to_report());
-            else if (!ranges_.is_lost(name))
-                times.push_back(reports_.contains(name) ? reports_.at(name).repaired
-                                                        : causality::hybrid_timestamp());
-        }
-        std::ranges::sort(times);
-        if (!times.empty()) earliest = std::min(earliest, times[(times.size() - 1) / 2]);
-        token = ring.same_until(token) + 1;
-    } while (token != 0);
-    return earliest;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::write_label(output& out) {
-    const store_label stored = stored_label_.value_or(label_);
-    const auto has_moved = [&](causality::hybrid_timestamp store_label::* time) {
-        return std::chrono::abs(detail::time_between(stored.*time, label_.*time)) >
-               longest_absence() / 256;
-    };
-    const bool has_changed = stored.cluster_name != label_.cluster_name ||
-                             stored.first_ring != label_.first_ring ||
-                             has_moved(&store_label::served) || has_moved(&store_label::repaired) ||
-                             has_moved(&store_label::purgeable);
-    if (!has_changed || is_closed_) return;
-    stored_label_ = label_;
-    ask({.action = store_action::set_label, .label = label_}, {.what = purpose::label}, out);
+    const std::optional<store_label> changed =
+        is_closed_ ? std::nullopt : label_.take_changed_label();
+    if (!changed.has_value()) return;
+    ask({.action = store_action::set_label, .label = *changed}, {.what = purpose::label}, out);
     unsynced_.push_back({.to = {}, .what = {}});
     begin_sync(out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::repaired_to_report()
-    const noexcept {
-    if (!compares() || !stored_label_.has_value()) return detail::end_of_time;
-    return ranges_.complete() == ranges_.size() ? label_.repaired : causality::hybrid_timestamp();
+void basic_replica<Key, Value, Mistakes>::review_store_if_due(steady_time now, output& out) {
+    const std::optional<steady_time> due = label_.next_review();
+    if (due.has_value() && now >= *due) review_store(now, out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::send_report(const std::string& to, std::uint64_t request,
                                                       output& out) {
-    const std::uint64_t is_catching_up = is_overdue_ && standing_ != standing::outdated ? 1 : 0;
+    const detail::label_report own = label_.report(ranges_);
     answer(to, request,
-           fetch_request{{label_.purgeable.word(), repaired_to_report().word(), is_catching_up}},
+           fetch_request{{own.purgeable.word(), own.repaired.word(), own.is_catching_up ? 1U : 0U}},
            out);
 }
 
@@ -82265,19 +82659,19 @@ template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::take_report(const address& from, const message& m,
                                                       steady_time now, output& out) {
     if (m.request != report_request && m.request != report_response) return false;
-    if (standing_ == standing::unread || standing_ == standing::of_other_cluster) return true;
-    peer_report report{.received = now, .repaired = detail::end_of_time};
+    if (label_.standing() == standing::unread || label_.standing() == standing::of_other_cluster)
+        return true;
     const auto* const fetch = std::get_if<fetch_request>(&m.what);
-    if (fetch != nullptr && fetch->tokens.size() >= 3) {
-        label_.purgeable =
-            std::max(label_.purgeable, causality::hybrid_timestamp::from_word(fetch->tokens[0]));
-        report.repaired = causality::hybrid_timestamp::from_word(fetch->tokens[1]);
-        if (fetch->tokens[2] != 0) purgeable_held_until_ = saturating_add(now, report_lifetime);
-        if (m.request == report_request) send_report(from, report_response, out);
+    const bool has_report = fetch != nullptr && fetch->tokens.size() >= 3;
+    detail::label_report report;
+    if (has_report) {
+        report = {.purgeable = causality::hybrid_timestamp::from_word(fetch->tokens[0]),
+                  .repaired = causality::hybrid_timestamp::from_word(fetch->tokens[1]),
+                  .is_catching_up = fetch->tokens[2] != 0};
     }
-    if (!compares() || !stored_label_.has_value()) return true;
-    reports_[from] = report;
-    judge_absence(now);
+    label_.take_report(from, report, now);
+    if (has_report && m.request == report_request) send_report(from, report_response, out);
+    judge_store(now);
     return true;
 }
 
@@ -82285,25 +82679,10 @@ template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::admits(const address& peer, steady_time now,
                                                  output& out) {
 
-    if (next_review_.has_value() && now >= *next_review_) review_store(now, out);
-    if (!is_overdue_ || peer == identity_.name || has_just_reported(peer, now)) return true;
+    review_store_if_due(now, out);
+    if (label_.admits(peer, now) || peer == identity_.name) return true;
     send_report(peer, report_request, out);
     return false;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-bool basic_replica<Key, Value, Mistakes>::has_just_reported(const std::string& peer,
-                                                            steady_time now) const {
-    const auto report = reports_.find(peer);
-    return report != reports_.end() && now - report->second.received <= report_lifetime;
-}
-
-template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::find_unreported_peer(steady_time now) const {
-    for (const placement::node& n : view_.now().nodes())
-        if (n.name != identity_.name && !has_just_reported(n.name, now) && !ranges_.is_lost(n.name))
-            return n.name;
-    return {};
 }
 
 }
@@ -82326,8 +82705,8 @@ basic_replica<Key, Value, Mistakes>::basic_replica(store_identity<Key> identity,
 
     options_.compare_retry = std::min(options_.compare_retry, std::chrono::nanoseconds::max() / 64);
     options_.compare_interval =
-        std::min<std::chrono::nanoseconds>(options_.compare_interval, longest_absence() / 4);
-    name_cluster(std::exchange(options_.cluster, {}));
+        std::min<std::chrono::nanoseconds>(options_.compare_interval, label_.longest_absence() / 4);
+    label_.name_cluster(std::exchange(options_.cluster, {}));
     adopt_view();
     begin_life({});
 }
@@ -82365,7 +82744,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
     s.other_cluster = items_.status().refused_other_cluster;
     s.blocked = blocked_.size();
     s.clock_error = static_cast<std::uint64_t>(std::chrono::abs(clock_->error()).count());
-    s.store_refused = store_verdict().has_value() ? 0 : 1;
+    s.store_refused = label_.verdict().has_value() ? 0 : 1;
     const std::uint64_t passed = page_end_.has_value() && !is_verify_wanted_ ? page_end_->first : 0;
     if (is_verify_wanted_ || is_verifying_)
         s.to_verify = 1'000'000 - passed / (last_token / 1'000'000 + 1);
@@ -82375,7 +82754,7 @@ replica_status basic_replica<Key, Value, Mistakes>::status() const {
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tick(steady_time now, output& out) {
     probe_clocks(now, out);
-    if (next_review_.has_value() && now >= *next_review_) review_store(now, out);
+    review_store_if_due(now, out);
     while (waiting_.size() < options_.max_waiting) {
         const auto next = hints_.take(now, saturating_add(now, options_.hint_retry));
         if (!next.has_value()) break;
@@ -82406,7 +82785,7 @@ std::optional<steady_time> basic_replica<Key, Value, Mistakes>::next_deadline() 
     };
     add(next_page_);
     add(deferred_until_);
-    add(next_review_);
+    add(label_.next_review());
     add(blocked_.next_deadline());
     add(sent_parts_.next_deadline());
     add(received_parts_.next_deadline());
@@ -82448,7 +82827,7 @@ std::string basic_replica<Key, Value, Mistakes>::hand_off_all(const auto& is_rea
         return is_redirected;
     };
     if (now >= next_redirect_) {
-        next_redirect_ = now + poll_interval;
+        next_redirect_ = now + redirect_interval;
         if (compares()) hints_.remove_if(redirect);
     }
 
@@ -82475,75 +82854,91 @@ bool basic_replica<Key, Value, Mistakes>::has_keys_of_others() const {
     return is_found;
 }
 
+}
+
+// <coterie/replication/impl/leaderless/replica_readiness.hpp>
+namespace coterie::inline COTERIE_DETAIL_ABI::replication {
+
 template <class Key, replicated_value Value, class Mistakes>
-std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
-                                                               output& out) {
-    if (standing_ != standing::usable) return why_store_not_usable(now);
+std::string basic_replica<Key, Value, Mistakes>::find_own_fault(steady_time since, steady_time now,
+                                                                output& out) {
+    if (!label_.is_usable()) return label_.why_not_usable(view_, identity_.name, ranges_, now);
     if (may_have_old_view()) return "waits for the current view of the ring";
     if (compares() && !is_mark_judged_) return "has not read its store yet";
-    if (probed_at_ < since || now >= probed_at_ + poll_interval) probe_replicas(since, now, out);
+    if (readiness_.begin_probes(since, now)) probe_replicas(since, out);
     if (errors_overcome_ < disk_errors()) return "the store is full or has failed";
+    const bool has_store = ranges_.size() == 0 || readiness_.has_responded(identity_.name, since);
+    return has_store ? "" : "waits for its store";
+}
 
-    const auto responds = [&](const std::string& name) {
-        return responded_at_.contains(name) && responded_at_.at(name) >= since;
-    };
-    if (ranges_.size() > 0 && !responds(identity_.name)) return "waits for its store";
-    if (const std::vector<std::string> silent = missing_for_quorum(responds); !silent.empty())
-        return "waits for a quorum: no response from " + silent.back();
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::find_unsettled() const {
 
     if (clock_->awaits_time()) return detail::cluster_clock::no_time_text;
 
     if (std::ranges::any_of(unsynced_, [](const held_answer& a) { return a.to.empty(); }))
         return "the store has not synced its ranges";
-
-    const bool is_serving = was_ready_ && std::ranges::all_of(ranges_.all(), [](const auto& r) {
-                                return r.is_complete || r.is_new;
-                            });
-    if (!compares() || is_serving) return {};
-    if (blocked_.has_missing()) return "waits for keys that are blocked";
-    const std::string awaited = ranges_.request_quorum(responds);
-    was_ready_ = awaited.empty() && ranges_.size() > 0;
-    if (awaited.empty()) return {};
-    if (ranges_.waiting() > 0) next_comparison_ = now;
-    return "waits to compare its ranges with " + awaited;
+    const bool is_copying = compares() && !readiness_.has_compared(ranges_);
+    return is_copying && blocked_.has_missing() ? "waits for keys that are blocked" : "";
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-std::vector<std::string> basic_replica<Key, Value, Mistakes>::missing_for_quorum(
-    const auto& responds) const {
-    const placement::hash_ring& ring = view_.now();
-    std::uint64_t token = 0;
-    do {
-        const auto replicas = ring.replicas(token);
-        std::vector<std::string> silent;
-        for (const placement::node_index n : replicas)
-            if (!responds(ring.nodes()[n].name)) silent.push_back(ring.nodes()[n].name);
-        if (!silent.empty() && 2 * silent.size() >= replicas.size()) return silent;
-        token = ring.same_until(token) + 1;
-    } while (token != 0);
+std::string basic_replica<Key, Value, Mistakes>::compare_for_majority(steady_time since,
+                                                                      steady_time now) {
+    if (!compares() || readiness_.has_compared(ranges_)) return {};
+    std::string awaited = ranges_.request_quorum(
+        [&](const std::string& name) { return readiness_.has_responded(name, since); });
+    readiness_.set_compared(awaited.empty() && ranges_.size() > 0);
+    if (!awaited.empty() && ranges_.waiting() > 0) next_comparison_ = now;
+    return awaited;
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::why_not_healthy(steady_time since, steady_time now,
+                                                                 output& out) {
+    if (std::string fault = find_own_fault(since, now, out); !fault.empty()) return fault;
+    const auto responds = [&](const std::string& name) {
+        return readiness_.has_responded(name, since);
+    };
+    if (const auto silent = detail::missing_for_quorum(view_.now(), responds); !silent.empty())
+        return "waits for a quorum: no response from " + silent.back();
+    if (std::string unsettled = find_unsettled(); !unsettled.empty()) return unsettled;
+    if (const std::string peer = compare_for_majority(since, now); !peer.empty())
+        return "waits to compare its ranges with " + peer;
+    readiness_.note_ready();
     return {};
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+std::string basic_replica<Key, Value, Mistakes>::why_not_ready(steady_time since, steady_time now,
+                                                               output& out) {
+    if (!readiness_.has_own_keys(ranges_)) return why_not_healthy(since, now, out);
+    std::string awaited = find_own_fault(since, now, out);
+    if (!awaited.empty()) return awaited;
+    if (!readiness_.was_ready()) awaited = find_unsettled();
+
+    if (!readiness_.was_ready() && awaited.empty()) (void)compare_for_majority(since, now);
+    if (awaited.empty()) awaited = readiness_.find_awaited(view_.now(), ranges_, compares(), since);
+    if (awaited.empty()) readiness_.note_ready();
+    return awaited;
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 std::vector<peer_wait> basic_replica<Key, Value, Mistakes>::waits(const auto& is_reachable,
                                                                   steady_time now) const {
-    if (standing_ == standing::awaiting_reports) {
-        const std::string name = find_unreported_peer(now);
+    if (label_.standing() == standing::awaiting_reports) {
+        const std::string name = label_.find_unreported_peer(view_, identity_.name, ranges_, now);
         if (!name.empty()) return {{.peer = name, .cause = wait_cause::replica}};
     }
 
-    if (standing_ != standing::usable || may_have_old_view() || errors_overcome_ < disk_errors())
-        return {};
+    if (!label_.is_usable() || may_have_old_view() || errors_overcome_ < disk_errors()) return {};
 
-    const bool has_probed = now < saturating_add(probed_at_, std::chrono::seconds(5));
     const auto responds = [&](const std::string& name) {
-        const auto probed = responded_at_.find(name);
-        if (!has_probed || probed == responded_at_.end()) return is_reachable(name);
-        return probed->second >= probed_since_;
+        return readiness_.seems_up(name, is_reachable(name), now);
     };
     std::vector<peer_wait> all;
     if (!responds(identity_.name)) return all;
-    for (const std::string& name : missing_for_quorum(responds))
+    for (const std::string& name : detail::missing_for_quorum(view_.now(), responds))
         all.push_back({.peer = name, .cause = wait_cause::quorum});
     if (!compares()) return all;
     for (const held_range& r : ranges_.all()) {
@@ -82557,12 +82952,9 @@ std::vector<peer_wait> basic_replica<Key, Value, Mistakes>::waits(const auto& is
 }
 
 template <class Key, replicated_value Value, class Mistakes>
-void basic_replica<Key, Value, Mistakes>::probe_replicas(steady_time since, steady_time now,
-                                                         output& out) {
-    probed_at_ = now;
-    probed_since_ = since;
+void basic_replica<Key, Value, Mistakes>::probe_replicas(steady_time since, output& out) {
     const auto probe = [&](const std::string& name) {
-        if (responded_at_.try_emplace(name, steady_time::min()).first->second < since)
+        if (readiness_.probe(name, since))
             answer(name, message::replica_request, fetch_request{{0}}, out);
     };
     probe(identity_.name);
@@ -82634,7 +83026,7 @@ void basic_replica<Key, Value, Mistakes>::refuse(const std::string& to, std::uin
 template <class Key, replicated_value Value, class Mistakes>
 std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const message& m) const {
     if (may_have_old_view()) return refusal::wrong_ring;
-    if (is_store_withheld()) return refusal::incomplete;
+    if (label_.is_withheld()) return refusal::incomplete;
     if (is_closed_ || waiting_.size() >= options_.max_waiting) return refusal::overloaded;
     const auto* const write = std::get_if<write_request<Key, Value>>(&m.what);
     const bool needs_sync = write != nullptr
@@ -82644,7 +83036,7 @@ std::optional<refusal> basic_replica<Key, Value, Mistakes>::objection(const mess
         return refusal::overloaded;
 
     if ((m.request & message::replica_request) != 0) return std::nullopt;
-    if (standing_ == standing::catching_up) return refusal::incomplete;
+    if (label_.standing() == standing::catching_up) return refusal::incomplete;
 
     const std::uint64_t own = view_.number();
     const bool is_read = std::holds_alternative<read_request<Key>>(m.what);
@@ -82664,7 +83056,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::ask(operation o, task t, output& out) {
     waiting_.push_back(std::move(t));
     o.limits = limits_;
-    o.purgeable = purgeable();
+    o.purgeable = label_.purgeable();
 
     o.drops_damaged = compares() && ranges_.size() > 0 && !ranges_.all().front().peers.empty();
     out.events.emplace_back().event = std::move(o);
@@ -82684,124 +83076,137 @@ expected<void, store_message_errc> basic_replica<Key, Value, Mistakes>::receive(
     if (!take_report(from, m, now, out) && admits(from, now, out) && !defer(from, m, now))
         handle(from, m, now, out);
 
-    if (standing_ == standing::awaiting_reports) return unexpected(error::awaits_peers);
-    return store_verdict();
+    if (label_.standing() == standing::awaiting_reports) return unexpected(error::awaits_peers);
+    return label_.verdict();
 }
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::handle(const address& from, const message& m,
                                                  steady_time now, output& out) {
-    if (const auto* c = std::get_if<range_comparison>(&m.what)) {
-        on_comparison(m, *c, from, now, out);
-        return;
-    }
-    if (const auto* f = std::get_if<fetch_answer<Key, Value>>(&m.what)) {
-        if (m.request == message::replica_request && responded_at_.contains(from))
-            responded_at_[from] = m.ring <= view_.number() ? now : steady_time::min();
-        on_fetched(m, *f, from, now, out);
-        return;
-    }
-    if (const auto* part = std::get_if<message_part>(&m.what)) {
-        on_part(m, *part, from, now, out);
-        return;
-    }
-    if (const auto* no = std::get_if<refusal_answer>(&m.what)) {
-        for (comparison& c : comparisons_)
-            if (c.request == m.request && c.what.peer == from)
-                on_fetch_refused(c, no->why, now, out);
-        drop_ended();
-    }
-    if (m.what.index() > 4) {
-        on_handed_over(m, from, now, out);
-        return;
-    }
-    if (const auto why = objection(m)) {
-        refuse(from, m.request, *why, out);
-        return;
-    }
+    if (const auto* const part = std::get_if<message_part>(&m.what))
+        return on_part(m, *part, from, now, out);
+    if (const auto* const comparing = std::get_if<range_comparison>(&m.what))
+        return on_comparison(m, *comparing, from, now, out);
+    if (const auto* const fetched = std::get_if<fetch_answer<Key, Value>>(&m.what))
+        return on_fetched(m, *fetched, from, now, out);
+    if (const auto* const refused = std::get_if<refusal_answer>(&m.what))
+        return on_refusal(m, refused->why, from, now, out);
+    const bool is_response = std::holds_alternative<write_answer>(m.what) ||
+                             std::holds_alternative<fingerprint_answer>(m.what) ||
+                             std::holds_alternative<state_answer<Value>>(m.what);
+    if (is_response) return on_handed_over(m, from, now, out);
+
+    if (const auto why = objection(m)) return refuse(from, m.request, *why, out);
     newest_ring_ = std::max(newest_ring_, m.ring);
-    if (const auto* fetch = std::get_if<fetch_request>(&m.what)) {
+    if (const auto* const read = std::get_if<read_request<Key>>(&m.what))
+        return on_read(m, *read, from, now, out);
+    if (const auto* const write = std::get_if<write_request<Key, Value>>(&m.what))
+        return on_write(m, *write, from, now, out);
+    if (const auto* const update = std::get_if<update_request<Key, Value>>(&m.what))
+        return on_update(m, *update, from, now, out);
+    if (const auto* const fetch = std::get_if<fetch_request>(&m.what))
         on_fetch(m, *fetch, from, out);
-    } else if (const auto* read = std::get_if<read_request<Key>>(&m.what)) {
-        ++counts_.reads;
-        const std::uint64_t token = detail::token_for(identity_, read->key);
-        ask({.action = store_action::read,
-             .token = token,
-             .key = read->key,
-             .forgotten = surely_forgotten_before(now)},
-            {.what = read->only_fingerprint ? purpose::fingerprint : purpose::value,
-             .request = m.request,
-             .from = from,
-             .key = {token, Key()},
-             .age = read->wants_age ? age_of(read->key, now) : std::nullopt},
-            out);
-    } else if (const auto* write = std::get_if<write_request<Key, Value>>(&m.what)) {
-        ++counts_.writes;
+}
 
-        const bool is_only_clock = clock_->is_alone() && from == identity_.name;
-        if (!clock_->observe(write->value.changed(), now) && !is_only_clock) {
-            refuse(from, m.request, refusal::clock_ahead, out);
-            return;
-        }
-        if (!write->hinted_for.empty() && hints_.bytes() >= options_.max_hint_bytes) {
-            refuse(from, m.request, refusal::overloaded, out);
-            return;
-        }
-        const std::uint64_t token = detail::token_for(identity_, write->key);
-        const bool is_handover = (m.request & message::replica_request) != 0;
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_refusal(const message& m, refusal why,
+                                                     const address& from, steady_time now,
+                                                     output& out) {
+    for (comparison& c : comparisons_)
+        if (c.request == m.request && c.what.peer == from) on_fetch_refused(c, why, now, out);
+    drop_ended();
+    on_handed_over(m, from, now, out);
+}
 
-        auto future = clock_->future(now);
-        if (is_only_clock)
-            future = std::min(future, write->value.changed());
-        else if (clock_->is_alone())
-            future = std::min(future, detail::cluster_clock::future_of(write->value.changed()));
-        if (is_handover || write->answers == wanted_answers()) future = {};
-        ask({.action = store_action::merge,
-             .token = token,
-             .key = write->key,
-             .value = write->value,
-             .forgotten = forgotten_before(now),
-             .is_held = !write->hinted_for.empty() && !is_ours(token),
-             .may_outgrow = is_handover,
-             .future = future},
-            {.what = purpose::write,
-             .request = m.request,
-             .from = from,
-             .answers = write->answers,
-             .key = {token, write->key},
-             .hinted_for = write->hinted_for,
-             .bytes = write->hinted_for.empty()
-                          ? 0
-                          : encode(write->key).size() + encode(write->value).size()},
-            out);
-    } else if (const auto* update = std::get_if<update_request<Key, Value>>(&m.what)) {
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_read(const message& m, const read_request<Key>& read,
+                                                  const address& from, steady_time now,
+                                                  output& out) {
+    ++counts_.reads;
+    const std::uint64_t token = detail::token_for(identity_, read.key);
+    ask({.action = store_action::read,
+         .token = token,
+         .key = read.key,
+         .forgotten = surely_forgotten_before(now)},
+        {.what = read.only_fingerprint ? purpose::fingerprint : purpose::value,
+         .request = m.request,
+         .from = from,
+         .key = {token, Key()},
+         .age = read.wants_age ? age_of(read.key, now) : std::nullopt},
+        out);
+}
 
-        if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
-        ++counts_.writes;
-        const auto time = clock_->stamp(now);
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_write(const message& m,
+                                                   const write_request<Key, Value>& write,
+                                                   const address& from, steady_time now,
+                                                   output& out) {
+    ++counts_.writes;
 
-        if (!time.has_value() || (clock_->awaits_time() && from != identity_.name)) {
-            refuse(from, m.request, refusal::clock_ahead, out);
-            return;
-        }
-
-        constexpr std::uint64_t low = 0xFFFF'FFFF;
-        const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
-        const std::uint64_t token = detail::token_for(identity_, update->key);
-        ask({.action = store_action::update,
-             .token = token,
-             .key = update->key,
-             .update = update->update,
-             .stamp = {.time = *time,
-                       .writer = {.id = number_of(identity_.name), .incarnation = life}},
-             .forgotten = forgotten_before(now),
-             .is_held = !is_ours(token)},
-            {.what = purpose::update,
-             .request = m.request,
-             .from = from,
-             .key = {token, update->key}},
-            out);
+    const bool is_only_clock = clock_->is_alone() && from == identity_.name;
+    if (!clock_->observe(write.value.changed(), now) && !is_only_clock) {
+        refuse(from, m.request, refusal::clock_ahead, out);
+        return;
     }
+    if (!write.hinted_for.empty() && hints_.bytes() >= options_.max_hint_bytes) {
+        refuse(from, m.request, refusal::overloaded, out);
+        return;
+    }
+    const std::uint64_t token = detail::token_for(identity_, write.key);
+    const bool is_handover = (m.request & message::replica_request) != 0;
+
+    auto future = clock_->future(now);
+    if (is_only_clock)
+        future = std::min(future, write.value.changed());
+    else if (clock_->is_alone())
+        future = std::min(future, detail::cluster_clock::future_of(write.value.changed()));
+    if (is_handover || write.answers == wanted_answers()) future = {};
+    ask({.action = store_action::merge,
+         .token = token,
+         .key = write.key,
+         .value = write.value,
+         .forgotten = forgotten_before(now),
+         .is_held = !write.hinted_for.empty() && !is_ours(token),
+         .may_outgrow = is_handover,
+         .future = future},
+        {.what = purpose::write,
+         .request = m.request,
+         .from = from,
+         .answers = write.answers,
+         .key = {token, write.key},
+         .hinted_for = write.hinted_for,
+         .bytes =
+             write.hinted_for.empty() ? 0 : encode(write.key).size() + encode(write.value).size()},
+        out);
+}
+
+template <class Key, replicated_value Value, class Mistakes>
+void basic_replica<Key, Value, Mistakes>::on_update(const message& m,
+                                                    const update_request<Key, Value>& update,
+                                                    const address& from, steady_time now,
+                                                    output& out) {
+
+    if (!updates_.insert(hash_of(identity_.secret, from, m.request), now)) return;
+    ++counts_.writes;
+    const auto time = clock_->stamp(now);
+
+    if (!time.has_value() || (clock_->awaits_time() && from != identity_.name)) {
+        refuse(from, m.request, refusal::clock_ahead, out);
+        return;
+    }
+
+    constexpr std::uint64_t low = 0xFFFF'FFFF;
+    const std::uint64_t life = (life_ & ~low) | (++lives_ & low);
+    const std::uint64_t token = detail::token_for(identity_, update.key);
+    ask({.action = store_action::update,
+         .token = token,
+         .key = update.key,
+         .update = update.update,
+         .stamp = {.time = *time, .writer = {.id = number_of(identity_.name), .incarnation = life}},
+         .forgotten = forgotten_before(now),
+         .is_held = !is_ours(token)},
+        {.what = purpose::update, .request = m.request, .from = from, .key = {token, update.key}},
+        out);
 }
 
 template <class Key, replicated_value Value, class Mistakes>
@@ -82854,7 +83259,7 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     auto& entries = page.entries;
     const bool is_last = entries.size() < options_.page && page.bytes < options_.page_bytes;
 
-    if (standing_ == standing::of_other_cluster && entries.empty() && counts_.passes == 0 &&
+    if (label_.standing() == standing::of_other_cluster && entries.empty() && counts_.passes == 0 &&
         !page_end_.has_value()) {
         marked_ = detail::incomplete_mark;
         on_label(store_label(), now, out);
@@ -82864,9 +83269,8 @@ void basic_replica<Key, Value, Mistakes>::on_page(store_result<Key, Value>& page
     const causality::hybrid_timestamp future = clock_->future(now);
     for (const stored_entry<Key, Value>& e : entries) {
         if (!is_indexed_) note_change(e.token, 0, fingerprint_of(identity_.secret, e.key, e.value));
-        if (detail::is_deleted_before(e.value, future))
-            newest_deletion_ = std::max(newest_deletion_, e.value.changed());
-        if (detail::is_deleted_before(e.value, limit) && e.value.changed() <= purgeable()) {
+        if (detail::is_deleted_before(e.value, future)) label_.note_deletion(e.value.changed());
+        if (detail::is_deleted_before(e.value, limit) && e.value.changed() <= label_.purgeable()) {
             ++counts_.forgotten;
             forget(e.token, e.key, e.value, out);
         } else if (!is_ours(e.token)) {
@@ -82974,8 +83378,8 @@ void basic_replica<Key, Value, Mistakes>::on_scanned(const task& t, store_result
     const auto at = std::ranges::find(scans_, t.request, &scan_slot::first);
     if (at == scans_.end()) return;
     const std::uint64_t last = page.has_more ? page.entries.back().token : last_token;
-    const bool is_whole = page.outcome.has_value() && !may_have_old_view() &&
-                          standing_ == standing::usable && ranges_.complete() == ranges_.size() &&
+    const bool is_whole = page.outcome.has_value() && !may_have_old_view() && label_.is_usable() &&
+                          ranges_.complete() == ranges_.size() &&
                           !blocked_.is_missing(t.key.first, last);
     if (is_whole) {
         std::erase_if(page.entries,
@@ -83101,8 +83505,7 @@ void basic_replica<Key, Value, Mistakes>::on_failure(const task& t,
     if (t.what == purpose::fetch) --deliveries_;
     if (t.what == purpose::page) on_page_failed(result, now);
     if (t.what == purpose::other) is_mark_unwritten_ = true;
-    if (t.what == purpose::label)
-        stored_label_ = store_label();
+    if (t.what == purpose::label) label_.note_failed_write();
     if (t.what == purpose::mark) {
         on_mark(detail::incomplete_mark);
         on_label(std::nullopt, now, out);
@@ -83187,7 +83590,7 @@ void basic_replica<Key, Value, Mistakes>::on_clock_message(const address& from, 
 template <class Key, replicated_value Value, class Mistakes>
 bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const message& m,
                                                 steady_time now) {
-    const bool is_unread = standing_ == standing::unread;
+    const bool is_unread = label_.standing() == standing::unread;
     if (!(is_unread || clock_->awaits_time()) || deferred_.size() >= options_.max_waiting)
         return false;
 
@@ -83205,7 +83608,7 @@ bool basic_replica<Key, Value, Mistakes>::defer(const address& from, const messa
 
 template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::resume_deferred(steady_time now, output& out) {
-    const bool must_wait = standing_ == standing::unread || clock_->awaits_time();
+    const bool must_wait = label_.standing() == standing::unread || clock_->awaits_time();
     if (!deferred_until_.has_value() || (now < *deferred_until_ && must_wait)) return;
     deferred_until_.reset();
     for (const auto& [from, m] : std::exchange(deferred_, {})) handle(from, m, now, out);
@@ -83221,6 +83624,7 @@ template <class Key, replicated_value Value, class Mistakes>
 causality::hybrid_timestamp basic_replica<Key, Value, Mistakes>::surely_forgotten_before(
     steady_time now) {
     const std::uint64_t limit = forgotten_before(now).word();
+    constexpr auto tolerance = static_cast<std::uint64_t>(detail::clock_tolerance.count());
     return causality::hybrid_timestamp::from_word(limit - std::min(limit, tolerance << 16));
 }
 
@@ -83240,7 +83644,7 @@ void basic_replica<Key, Value, Mistakes>::set_ring(const ring_view& view) {
 
     for (const comparison& c : comparisons_) items_.cancel(c.search);
     comparisons_.clear();
-    responded_at_.clear();
+    readiness_.forget_responses();
     adopt_view();
     release_tokens();
     blocked_.retry_all();
@@ -83258,6 +83662,7 @@ void basic_replica<Key, Value, Mistakes>::adopt_view() {
     ranges_.set_view(view_);
     clock_->set_view(identity_.name, view_);
     if (!compares()) ranges_.trust_store();
+    if (!compares()) readiness_.trust_store();
     marks_ = detail::view_marks(identity_.secret, identity_.name, view_);
 }
 
@@ -83277,8 +83682,10 @@ bool basic_replica<Key, Value, Mistakes>::judge_mark(steady_time now, output& ou
     if (is_complete && !options_.is_restored) {
         ranges_.trust_store();
         rejoin_at_ = steady_time::min();
+        if (marked_ == 0) return true;
+        readiness_.trust_store();
 
-        if (marked_ != 0) compare_now(now);
+        compare_now(now);
     } else {
 
         update_mark(false, out);
@@ -83302,6 +83709,10 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     const bool is_ready = ranges_.is_ready() && !blocked_.has_missing();
     const bool is_changing = view_.next() != nullptr;
+
+    if (is_ready && ranges_.size() > 0 &&
+        std::ranges::all_of(ranges_.all(), &held_range::is_complete_on_majority))
+        readiness_.trust_store();
     update_mark(marks_.is_complete(marked_) || (is_ready && !is_changing), out);
     if (is_ready && is_changing && std::exchange(told_ready_, view_.number()) != view_.number()) {
         unsynced_.push_back({.to = {}, .what = {}, .ready_for = view_.number()});
@@ -83457,6 +83868,10 @@ public:
 
     [[nodiscard]] bool is_still_member() const noexcept { return copies_.ranges_.size() > 0; }
 
+    std::string why_not_healthy(steady_time since, steady_time now, output& out) {
+        return integrity_.guard([&] { return copies_.why_not_healthy(since, now, out); });
+    }
+
     std::string why_not_ready(steady_time since, steady_time now, output& out) {
         return integrity_.guard([&] { return copies_.why_not_ready(since, now, out); });
     }
@@ -83501,12 +83916,12 @@ private:
     template <class K, replicated_value V>
     friend class clustered_map;
 
-    void set_first_ring(std::uint64_t hash) noexcept { copies_.label_.first_ring = hash; }
+    void set_first_ring(std::uint64_t hash) noexcept { copies_.label_.set_first_ring(hash); }
 
     [[nodiscard]] bool may_have_outdated_value(std::uint64_t request) {
-        if (!copies_.is_store_withheld()) return false;
+        if (!copies_.label_.is_withheld()) return false;
         const auto* const found = requests_.find(request);
-        return found != nullptr && found->began <= copies_.withheld_at_;
+        return found != nullptr && found->began <= copies_.label_.withheld_at();
     }
 
     basic_coordinator<Key, Value, Mistakes> requests_;
@@ -84174,7 +84589,7 @@ void replicator<State>::claim_earlier_starts(steady_time now, output& out) {
     for (const causality::replica_id& id : unregistered_starts(name_))
         entries.starts[id].quota = detail::succession::claimed_by(me_);
     for (const causality::replica_id& id : ledger().starts_of(name_))
-        if (ledger().at(id).shares.has_heir() && ledger().at(id).quota.rank == 0)
+        if (ledger().at(id).shares.has_heir() && !ledger().at(id).quota.has_begun())
             entries.starts[id].quota = detail::succession::claimed_by(me_);
     if (!entries.starts.empty()) write_ledger(entries, now, out);
 }
@@ -84226,6 +84641,23 @@ std::vector<std::string> replicator<State>::absent_witnesses() const {
 }
 
 template <crdt::delta_lattice State>
+std::vector<std::string> replicator<State>::silent_witnesses() const {
+    std::vector<std::string> names = absent_witnesses();
+    for (const link& peer : mesh_.links())
+        if (mesh_.is_present(peer) && peer.seems_down()) names.push_back(peer.at);
+    return names;
+}
+
+template <crdt::delta_lattice State>
+std::string replicator<State>::why_quota_is_withheld() const {
+    if (estate_.claims.empty()) return {};
+    std::string text = "the quota of an earlier start is withheld";
+    for (const std::string& name : silent_witnesses())
+        text += "; " + to_string(peer_wait{.peer = name, .cause = wait_cause::quota_witness});
+    return text;
+}
+
+template <crdt::delta_lattice State>
 std::vector<std::string> replicator<State>::awaited_nodes() const {
     if (estate_.claims.empty()) return {};
     std::vector<std::string> names = absent_witnesses();
@@ -84243,10 +84675,12 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
     if (estate_.claim_round == 0 && awaited_nodes().empty())
         estate_.claim_round = mesh_.begin_round();
     if (!awaited_nodes().empty()) return;
+    COTERIE_ASSERT(estate_.claim_round > 0 && "a claim is granted after a round, never before");
 
     detail::ledger entries;
     for (const causality::replica_id& id : estate_.claims) {
         const detail::succession claim = ledger().at(id).quota;
+        COTERIE_ASSERT(claim.has_heir() && !claim.is_granted() && "a rival has ended the claim");
         entries.starts[id].quota = claim.granted_to(claim.heir);
     }
     write_ledger(entries, now, out);
@@ -84256,23 +84690,29 @@ template <crdt::delta_lattice State>
 std::optional<std::string> replicator<State>::reclaim_quota(const std::string& name,
                                                             std::uint64_t round, steady_time now,
                                                             output& out) {
-    if (std::ranges::count(absent_witnesses(), name) > 0) given_up_.insert(name);
+    const bool is_silent = std::ranges::count(silent_witnesses(), name) > 0;
+    if (is_silent) given_up_.insert(name);
+
     if (mesh_.find_peer(name) == nullptr) remove_peer(name);
+    if (is_silent && mesh_.find_peer(name) != nullptr) mesh_.give_up_on(name);
     if (has_handed_off()) return "this node is stopping";
+    for (const link& peer : mesh_.links()) {
 
-    const std::vector<std::string> silent = mesh_.peers_before(round);
-    if (!silent.empty()) return "waits for " + silent.front();
+        if (!mesh_.is_present(peer) || (peer.seems_down() && given_up_.contains(peer.at))) continue;
 
-    for (const link& peer : mesh_.links())
-        if (!peer.has_left && !peer.has_id()) return "waits for the upgrade of " + peer.at;
+        if (peer.start.synced.round < round) return "waits for " + peer.at;
+
+        if (!peer.has_id()) return "waits for the upgrade of " + peer.at;
+    }
     if (!has_data_) {
         const std::string source = mesh_.find_awaited();
         return "waits for " + (source.empty() ? "other members to appear" : source);
     }
-    const std::optional<causality::replica_id> running = id_of(name);
+    const std::optional<causality::replica_id> running = is_silent ? std::nullopt : id_of(name);
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
+    if (const auto last = id_of(name); is_silent && last.has_value()) ended.insert(*last);
     if (ended.empty() && !running.has_value()) {
         if (!given_up_.contains(name)) return std::nullopt;
 
@@ -84310,12 +84750,15 @@ std::vector<quota_holder> replicator<State>::quota_holders(
     for (const auto& [id, start] : ledger().starts)
         if (!start.node.empty()) names[id.id] = start.node;
 
+    const std::vector<std::string> silent = silent_witnesses();
     std::map<std::pair<std::string, bool>, std::uint64_t> sums;
     for (const auto& [id, quota] : counter.quotas()) {
         if (quota == 0) continue;
         const std::string& name = names[ledger().holder_of(id).id];
-        sums[{name, id_of(name) == id}] += quota;
+        sums[{name, id_of(name) == id && std::ranges::count(silent, name) == 0}] += quota;
     }
+
+    for (const std::string& name : silent) sums.try_emplace({name, false}, 0);
     std::vector<quota_holder> holders;
     holders.reserve(sums.size());
     for (const auto& [holder, quota] : sums)
@@ -84342,6 +84785,7 @@ std::uint64_t replicator<State>::write_ledger(const detail::ledger& entries, ste
 
 template <crdt::delta_lattice State>
 void replicator<State>::renew_id() noexcept {
+    COTERIE_ASSERT(!batch_.has_value() && "the counts of an id are final before it is given up");
     me_.incarnation = coterie::detail::mix64(~me_.incarnation);
     estate_ = {};
 }
@@ -84351,6 +84795,8 @@ void replicator<State>::advance_handoffs(steady_time now, output& out) {
     if (has_handed_off()) return;
     if (!has_data_ && has_cluster_data()) {
         has_data_ = true;
+
+        if (follows_members_) mesh_.declare_complete();
         claim_earlier_starts(now, out);
     }
     has_heard_peers_ = has_heard_peers_ || (has_data_ && mesh_.peers_before(1).empty());
@@ -84365,7 +84811,7 @@ void replicator<State>::advance_handoffs(steady_time now, output& out) {
 template <crdt::delta_lattice State>
 void replicator<State>::review_ledger(steady_time now, output& out) {
 
-    const bool is_fenced = ledger().at(me_).quota.rank > 0 || ledger().at(me_).is_gone;
+    const bool is_fenced = ledger().at(me_).quota.has_begun() || ledger().at(me_).is_gone;
     if (is_fenced) renew_id();
     if (is_fenced || ledger().is_gone(name_)) return register_start({}, now, out);
 
@@ -84381,6 +84827,7 @@ void replicator<State>::review_ledger(steady_time now, output& out) {
     }
 
     if (!estate_.shares.empty()) mesh_.relay_all(now);
+    COTERIE_ASSERT(!estate_.shares.contains(me_) && "a fold would count the own share twice");
 
     const auto had_quota_of =
         std::exchange(estate_.quota, ledger().ancestors(me_, &detail::start_record::quota));
@@ -84396,6 +84843,7 @@ void replicator<State>::collect_quota(const State& news, steady_time now, output
             is_mentioned = is_mentioned || estate_.quota.contains(id);
         });
         if (!is_mentioned) return;
+        COTERIE_ASSERT(!has_handed_off() && "only a running start inherits quota");
         const auto collect = [&](State& value, const causality::replica_id& me) {
             detail::collect_quota(value, news, estate_.quota, me);
         };
@@ -84411,6 +84859,8 @@ template <crdt::delta_lattice State>
 void replicator<State>::grant_quota(const causality::replica_id& id, const link& heir,
                                     detail::ledger& entries) const {
     if (!inheritance::has_quota) return;
+    COTERIE_ASSERT(heir.accepts_handoff() && heir.id() != id &&
+                   "an heir is another, running start");
     entries.starts[id].quota = detail::succession().granted_to(heir.id());
 
     entries.starts[heir.id()].node = heir.at;
@@ -84427,13 +84877,13 @@ void replicator<State>::return_to_nodes(steady_time now, output& out) {
         if (!peer.accepts_handoff() || !is_current) continue;
         const causality::replica_id heir = peer.id();
 
-        if (ledger().at(heir).shares.rank > 0 || ledger().at(heir).quota.rank > 0) continue;
+        if (ledger().at(heir).shares.has_begun() || ledger().at(heir).quota.has_begun()) continue;
         auto id = estate_.parked.lower_bound({heir.id, 0});
         for (; id != estate_.parked.end() && id->id == heir.id; ++id) {
             const detail::start_record start = ledger().at(*id);
             entries.starts[*id].shares = start.shares.granted_to(heir);
             const bool is_uncontested =
-                start.quota.rank == 0 || start.quota == detail::succession::claimed_by(heir);
+                !start.quota.has_begun() || start.quota == detail::succession::claimed_by(heir);
             if (is_uncontested) grant_quota(*id, peer, entries);
         }
     }
@@ -84490,6 +84940,7 @@ std::string replicator<State>::hand_off(const stop_progress& stop, steady_time n
     detail::ledger entries;
     detail::start_record& own = entries.starts[header_.start];
     if (heir != nullptr && has_estate()) {
+        COTERIE_ASSERT(heir->position() >= stop_.position && "an heir has all that it inherits");
         if (!has_handed_off()) own.shares = own.shares.granted_to(heir->id());
         if (stop.is_leaving) grant_quota(header_.start, *heir, entries);
     }
@@ -84800,7 +85251,7 @@ std::string delta_mesh<State>::find_lagging() const {
     for (const auto& [name, version] : absent_)
         if (version < version_) return name;
     for (const link& p : links())
-        if (!p.has_left && p.start.version < version_) return p.at;
+        if (p.start.version < version_ && is_present(p)) return p.at;
     return {};
 }
 
@@ -84973,7 +85424,7 @@ std::vector<std::string> delta_mesh<State>::peers_before(std::uint64_t round,
                                                          std::uint64_t position) const {
     std::vector<std::string> names;
     for (const link& p : links())
-        if (!p.has_left && (p.start.synced.round < round || p.position() < position))
+        if ((p.start.synced.round < round || p.position() < position) && is_present(p))
             names.push_back(p.at);
     return names;
 }
@@ -84987,7 +85438,10 @@ void delta_mesh<State>::note_peer_change() {
 
 template <crdt::delta_lattice State>
 std::vector<std::string> delta_mesh<State>::unheard() const {
-    std::vector<std::string> names = peers_before(round_for_level_);
+    std::vector<std::string> names;
+
+    for (const link& p : links())
+        if (!p.has_left && p.start.synced.round < round_for_level_) names.push_back(p.at);
     for (const auto& [name, version] : absent_) names.push_back(name);
     for (const auto& [name, is_awaited] : seeds_)
         if (is_awaited) names.push_back(name);
@@ -85045,9 +85499,8 @@ void delta_mesh<State>::review_level() {
     const bool is_mesh_heard =
         lowest >= data_level::heard_all && std::ranges::all_of(links(), knows_same_nodes);
     const auto next = static_cast<data_level>(static_cast<int>(lowest) + 1);
-    own_.level =
-        has_complete_peer || is_mesh_heard ? data_level::complete : std::max(own_.level, next);
-    if (is_complete()) may_be_far_behind_ = false;
+    own_.level = std::max(own_.level, next);
+    if (is_complete() || has_complete_peer || is_mesh_heard) declare_complete();
 }
 
 }
@@ -85172,6 +85625,8 @@ std::shared_ptr<const State> replicator<State>::announce(State delta, output& ou
 
 template <crdt::delta_lattice State>
 void replicator<State>::pass_messages(output& out) {
+    COTERIE_ASSERT((from_mesh_.messages.empty() || !batch_.has_value()) &&
+                   "a state that is sent has no update without a record");
     if (log_.has_value() && log_->header() != header_) store(shared(), out);
     for (auto& m : from_mesh_.messages) {
         m.after = last_token();
@@ -85248,19 +85703,22 @@ bool replicator<State>::has_cluster_data() const {
 template <crdt::delta_lattice State>
 bool replicator<State>::is_claim_about_to_end() const {
     if (estate_.claims.empty() || !absent_witnesses().empty()) return false;
-    const auto responds = [](const link& p) {
-        return p.has_left || !(p.is_refusing() || p.seems_down());
+    const auto responds = [this](const link& p) {
+        return !mesh_.is_present(p) || !(p.is_refusing() || p.seems_down());
     };
     return std::ranges::all_of(mesh_.links(), responds);
 }
 
 template <crdt::delta_lattice State>
 std::string replicator<State>::why_not_ready(steady_time  , steady_time now, output& out) {
+
+    if (has_reported_ready_) return {};
     const std::string awaited = mesh_.find_awaited();
     if (!awaited.empty()) return "waits for the state of " + awaited + ", or for remove_peer";
     advance_handoffs(now, out);
 
-    if (!has_data_ || is_ready()) return {};
+    has_reported_ready_ = !has_data_ || is_ready();
+    if (has_reported_ready_) return {};
     return ready_at_.has_value() ? "the state is not stored yet"
                                  : "its claim to quota has not reached all peers";
 }
@@ -85268,16 +85726,20 @@ std::string replicator<State>::why_not_ready(steady_time  , steady_time now, out
 template <crdt::delta_lattice State>
 std::vector<peer_wait> replicator<State>::waits(steady_time  ) const {
     std::vector<peer_wait> all = mesh_.waits();
-    if (!all.empty()) return all;
-    for (const std::string& name : awaited_nodes())
+    if (!all.empty() || estate_.claims.empty()) return all;
+    for (const std::string& name : silent_witnesses())
         all.push_back({.peer = name, .cause = wait_cause::quota_witness});
+    if (!all.empty()) return all;
+
+    for (const std::string& name : awaited_nodes())
+        all.push_back({.peer = name, .cause = wait_cause::catching_up});
     return all;
 }
 
 template <crdt::delta_lattice State>
 std::size_t replicator<State>::replicas_read(std::uint64_t round) const {
 
-    std::size_t count = mesh_.find_awaited().empty() ? 1 : 0;
+    std::size_t count = has_reported_ready_ || mesh_.find_awaited().empty() ? 1 : 0;
     for (const link& peer : mesh_.links()) {
         const detail::round_response& synced = peer.start.synced;
         if (synced.round >= round && synced.level == detail::data_level::complete) ++count;
@@ -85611,6 +86073,7 @@ auto basic_leader_follower<M>::lead(std::uint64_t epoch, steady_time now, output
 
     if (options_.mode != shipping_mode::asynchronous && log_.last() < leader_commit_)
         return no(error::behind);
+    rejected_leader_.reset();
     if (is_leader_) step_down(epoch, out);
     if (!arriving_.is_own) arriving_ = {};
     epoch_ = epoch;
@@ -85856,6 +86319,7 @@ auto basic_leader_follower<M>::receive(const std::string& from, const message& m
     if (m.epoch > epoch_) join(m.epoch, is_from_leader ? from : std::string(), out);
     if (is_from_leader) {
         leader_ = from;
+        rejected_leader_.reset();
         tag_ = m.tag;
         sequence_ = m.sequence;
         if (m.kind == shipping_kind::append) leader_heard_at_ = now;
@@ -85911,8 +86375,10 @@ bool basic_leader_follower<M>::has_only_copy(bool with_earlier_epochs) const noe
 
 template <class M>
 std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, steady_time now,
-                                                    output&  ) {
+                                                    output& out) {
     if (!stop_began_.has_value()) stop_began_ = now;
+
+    if (stop.stage == stop_stage::departing) store_commit_at_stop(out);
     if (!followers_.empty()) stops_as_leader_ = true;
     const auto waits_for = [&](steady_time heard_at) {
         return stop.stage != stop_stage::departing &&
@@ -85922,6 +86388,9 @@ std::string basic_leader_follower<M>::continue_stop(const stop_progress& stop, s
         const bool lags = is_founding_ ? f.answered == 0 : f.matched < log_.last();
         if (lags && waits_for(f.heard_at)) return f.name + " lacks entries";
     }
+
+    if (is_leader_ && commit_ > std::exchange(commit_sent_at_stop_, commit_))
+        for (follower& f : followers_) send_heartbeat(f, out);
     const bool is_only_copy = is_leader_ ? has_only_copy(stop.is_leaving) : may_have_only_copy_;
     if (is_only_copy && (stop.is_leaving || stops_as_leader_))
         return "no peer is known to have the log up to entry " + std::to_string(log_.last());
@@ -85951,7 +86420,7 @@ template <class M>
 std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
     const steady_time since = now - std::min(options_.answer_timeout, now.time_since_epoch());
     if (leader_.empty() || (!is_leader_ && leader_heard_at_ < since))
-        return {{.peer = leader_, .cause = wait_cause::leader}};
+        return {rejected_leader_.value_or(peer_wait{.peer = leader_, .cause = wait_cause::leader})};
     std::vector<peer_wait> all;
     if (const std::string name = awaited_follower(); !name.empty()) {
         all.push_back(
@@ -85959,6 +86428,9 @@ std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
     } else if (const auto missing = missing_followers(since)) {
         for (const std::string& silent : *missing)
             all.push_back({.peer = silent, .cause = wait_cause::quorum});
+    } else {
+        for (const std::string& rejecting : rejecting_followers())
+            all.push_back({.peer = rejecting, .cause = wait_cause::other_cluster});
     }
     for (peer_wait& wait : all)
         if (std::ranges::find(followers_, wait.peer, &follower::name)->is_foreign)
@@ -85969,6 +86441,8 @@ std::vector<peer_wait> basic_leader_follower<M>::waits(steady_time now) const {
 template <class M>
 std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_time  ,
                                                     output&  ) const {
+    if (!is_leader_ && leader_heard_at_ < since && rejected_leader_.has_value())
+        return to_string(*rejected_leader_);
     if (leader_.empty()) return "no leader is known";
     if (is_founding_) return awaited_follower() + " has not confirmed that the cluster is new";
     if (!is_leader_ && leader_heard_at_ < since) return "the leader " + leader_ + " is silent";
@@ -85977,6 +86451,8 @@ std::string basic_leader_follower<M>::why_not_ready(steady_time since, steady_ti
         for (const std::string& name : *missing) text += "; waiting for " + name;
         return text;
     }
+    if (const std::vector<std::string> names = rejecting_followers(); !names.empty())
+        return names.front() + " has another log, and rejects this leader";
 
     if (log_.epoch_at(commit_) != epoch_ || (!is_leader_ && commit_ < leader_commit_))
         return "waiting for the committed entries of the leader " + leader_;
@@ -86143,10 +86619,38 @@ bool basic_leader_follower<M>::is_foreign(const message& m) const noexcept {
     for (const epoch_start& start : m.entries.starts())
         if (differs(start)) return true;
     if (lacks_committed(m)) return true;
+    if (options_.mode == shipping_mode::asynchronous) return has_begun_empty(m);
 
     const std::uint64_t first = log_.epoch_at(1);
-    return options_.mode != shipping_mode::asynchronous && m.origin.index == 1 && first != 0 &&
-           first != m.origin.epoch && (m.epoch >= epoch_ || m.index > 0);
+    return m.origin.index == 1 && first != 0 && first != m.origin.epoch &&
+           (m.epoch >= epoch_ || m.index > 0);
+}
+
+template <class M>
+bool basic_leader_follower<M>::has_begun_empty(const message& m) const noexcept {
+    const bool has_commands = log_.last() > log_.starts().size();
+    const std::uint64_t first = log_.starts().empty() ? 0 : log_.starts().front().epoch;
+    return has_commands && m.origin.index == 1 && m.origin.epoch > first && m.epoch >= epoch_ &&
+           m.epoch != accepted_epoch_;
+}
+
+template <class M>
+auto basic_leader_follower<M>::accept_loss(std::uint64_t epoch, steady_time  ,
+                                           output&  ) -> result<void> {
+    if (options_.mode != shipping_mode::asynchronous) return no(error::other_mode);
+    if (epoch < epoch_) return no(error::outdated);
+    accepted_epoch_ = epoch;
+    return {};
+}
+
+template <class M>
+std::vector<std::string> basic_leader_follower<M>::rejecting_followers() const {
+    std::vector<std::string> names;
+    for (const follower& f : followers_) {
+        if (f.is_foreign) names.push_back(f.name);
+        if (!f.is_foreign && f.matched > 0) return {};
+    }
+    return names;
 }
 
 template <class M>
@@ -86155,9 +86659,10 @@ bool basic_leader_follower<M>::lacks_committed(const message& m) const noexcept 
     if (m.tag != 0 && m.tag == refused_tag_) return true;
     for (const epoch_start& start : m.entries.starts()) {
         const std::uint64_t own = log_.epoch_at(start.index);
-        if (start.index <= commit_ && own != 0 && own != start.epoch) return true;
+        if (start.index <= known_commit() && own != 0 && own != start.epoch) return true;
     }
-    return false;
+
+    return log_.common_with(m.entries) < std::min(known_commit(), m.entries.last());
 }
 
 template <class M>
@@ -86168,9 +86673,16 @@ void basic_leader_follower<M>::turn_away(const std::string& from, const message&
 
     if (m.origin.tag != 0)
         send(from, shipping_kind::other_cluster, out).tag = m.tag;
-    else if (m.kind == shipping_kind::append && m.cluster != identity_.cluster)
+    else if (m.kind == shipping_kind::append)
         (void)send(from, shipping_kind::state_answer, out);
     follower* const f = find(from);
+    if (!is_leader_ && m.origin.tag != 0 && m.epoch >= epoch_) {
+        const bool is_behind =
+            m.cluster == identity_.cluster && (lacks_committed(m) || has_begun_empty(m));
+        rejected_leader_ = {
+            .peer = from,
+            .cause = is_behind ? wait_cause::log_reverted : wait_cause::other_cluster};
+    }
     if (f == nullptr) return warn(kind::other_cluster, from, now, out);
     if (m.kind == shipping_kind::other_cluster) {
         if (m.tag != tag_) return;
@@ -86257,6 +86769,17 @@ void basic_leader_follower<M>::resolve_doubts() {
 namespace coterie::inline COTERIE_DETAIL_ABI::replication {
 
 template <class M>
+bool basic_leader_follower<M>::has_commit_to_store() const noexcept {
+    return options_.mode != shipping_mode::asynchronous && known_commit() > stored_commit_;
+}
+
+template <class M>
+void basic_leader_follower<M>::store_commit_at_stop(output& out) {
+    if (!has_commit_to_store() || std::exchange(has_stored_at_stop_, true)) return;
+    write_entries(log_.last(), out);
+}
+
+template <class M>
 void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
     if (is_founding_) {
         out.records.push_back({.token = ++last_token_, .record = {.epoch = epoch_, .entries = {}}});
@@ -86286,6 +86809,8 @@ void basic_leader_follower<M>::write_entries(std::uint64_t after, output& out) {
             {.token = ++last_token_,
              .record = {.epoch = epoch_, .entries = log_.part(after, log_.last())}});
     }
+    if (!is_covered && has_commit_to_store())
+        out.records.back().record.committed = stored_commit_ = known_commit();
     if (!is_leader_) return;
 
     if (writes_.size() == most_writes || (!writes_.empty() && writes_.back().token == last_token_))
@@ -86300,7 +86825,7 @@ void basic_leader_follower<M>::restore(persist_token token, const snapshot& s) {
     epoch_ = s.epoch;
     log_ = s.log;
     members_ = s.members;
-    saved_ = applied_ = commit_ = s.index;
+    saved_ = applied_ = commit_ = stored_commit_ = s.index;
     saved_bytes_ = s.state.size();
     arriving_ = {.number = 1, .starts = {}, .bytes = s.state, .is_ready = true, .is_own = true};
 }
@@ -86311,10 +86836,14 @@ void basic_leader_follower<M>::replay(persist_token token, const record& r) {
     epoch_ = r.epoch;
     if (!r.members.names.empty()) members_ = r.members;
     if (!r.entries.empty()) {
+
+        recovered_commit_ = std::min(recovered_commit_, r.entries.base());
         log_.truncate(r.entries.base());
         log_.add(r.entries, r.entries.base(), r.entries.last());
     }
     log_.set_tag(r.epoch, r.entries.tag_of(r.epoch));
+    recovered_commit_ = std::max(recovered_commit_, std::min(r.committed, log_.last()));
+    stored_commit_ = known_commit();
 }
 
 template <class M>
@@ -86590,6 +87119,7 @@ void basic_leader_follower<M>::discard_after(std::uint64_t index, output& out) {
     tell({.what = kind::discarded, .first = index + 1, .index = log_.last()}, out);
     log_.truncate(index);
     commit_ = std::min(commit_, index);
+    recovered_commit_ = std::min(recovered_commit_, index);
     if (applied_ <= index) return;
     applied_ = index;
     is_state_lost_ = true;
@@ -86632,6 +87162,8 @@ void basic_leader_follower<M>::save_snapshot(std::vector<std::byte> state, outpu
         if (log_.memory(middle - 1, applied_) > options_.kept_bytes) base = middle;
     }
     log_.drop_until(retain_for_followers(base + 1) - 1);
+
+    stored_commit_ = applied_;
     saved_ = applied_;
     const std::uint64_t index = applied_;
 
@@ -86865,7 +87397,8 @@ void basic_leader_follower<M>::replace_log(arriving_state a, output& out) {
         tell({.what = kind::discarded, .first = equal + 1, .index = log_.last()}, out);
     }
     log_ = std::move(a.starts);
-    saved_ = applied_ = commit_ = log_.base();
+    saved_ = applied_ = commit_ = stored_commit_ = log_.base();
+    recovered_commit_ = 0;
     saved_bytes_ = a.bytes.size();
     is_length_told_ = false;
     ++snapshots_installed_;

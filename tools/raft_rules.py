@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSL-1.0
-"""Checks the tables of Raft's rules in docs/architecture.md: each rule links to a function that its file defines."""
+"""Checks the tables of rules in docs/architecture.md: each rule links to a function that its file defines."""
 
 import collections.abc
 import pathlib
@@ -10,7 +10,7 @@ import sys
 from headers import ROOT
 
 PAGE = ROOT / "docs/architecture.md"
-SECTION = re.compile(r"^## Raft's rules in the code\n(.*?)(?=^## |\Z)", re.MULTILINE | re.DOTALL)
+SECTION = re.compile(r"^## [^\n]* rules in the code\n(.*?)(?=^## |\Z)", re.MULTILINE | re.DOTALL)
 RULE = re.compile(r"^\| (?!rule )(.*?) \|(.*)", re.MULTILINE)
 FUNCTION_LINK = re.compile(r"\[`(\w+)`\]\(([^)]+)\)")
 
