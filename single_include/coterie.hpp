@@ -84712,6 +84712,7 @@ std::optional<std::string> replicator<State>::reclaim_quota(const std::string& n
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
+
     if (const auto last = id_of(name); is_silent && last.has_value()) ended.insert(*last);
     if (ended.empty() && !running.has_value()) {
         if (!given_up_.contains(name)) return std::nullopt;
@@ -84737,7 +84738,7 @@ template <crdt::delta_lattice State>
 std::optional<causality::replica_id> replicator<State>::id_of(const std::string& name) const {
     if (name == name_) return me_;
     const link* const peer = mesh_.find_peer(name);
-    if (peer == nullptr || !peer->has_id()) return std::nullopt;
+    if (peer == nullptr || !peer->has_id() || !mesh_.is_present(*peer)) return std::nullopt;
     return peer->id();
 }
 

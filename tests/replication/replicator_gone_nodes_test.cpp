@@ -108,6 +108,25 @@ TEST_CASE("two listed peers that are dead are reclaimed at the same time") {
     CHECK(c.quota(0) == 300);
 }
 
+TEST_CASE("two nodes that reclaim one listed peer at the same time get its quota once") {
+    // The backoff of a claim depends on the seed, and equal ones cancel each other.
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+        CAPTURE(seed);
+        shop_cluster c(3, {}, seed);
+        c.update(2, [](shop& s, replica_id me) { REQUIRE(s.seats.increment(me, 100)); }, 3);
+        c.world.crash(2);
+        for (unsigned n = 0; n < 2; ++n) c.update(n, test::add_item(1));
+        c.settle();
+        for (unsigned n = 0; n < 2; ++n)
+            c.at(n).reclaim_quota("n2", seconds(5), [](const auto& done) { CHECK(done); });
+        c.settle();
+        const auto quota = [&](unsigned n) {
+            return c.state(n).seats.quota(c.at(n).protocol().own_id());
+        };
+        CHECK(quota(0) + quota(1) == 100);
+    }
+}
+
 TEST_CASE("a listed peer is no witness after its leave, and is one again after its return") {
     deployment c(3, true);
     for (unsigned n = 0; n < 3; ++n) c.stock_up(n);
