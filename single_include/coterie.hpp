@@ -76544,6 +76544,11 @@ public:
         return true;
     }
 
+    void set_stuck(bool is_stuck) noexcept { is_stuck_ = is_stuck; }
+    [[nodiscard]] bool needs_own_probes(steady_time now) const noexcept {
+        return is_stuck_ && now >= probed_at_ + std::chrono::seconds(1);
+    }
+
     bool probe(const std::string& name, steady_time since) {
         probed_node& node = nodes_[name];
         if (node.responded_at >= since) return false;
@@ -76634,6 +76639,7 @@ private:
 
     std::map<std::string, probed_node> nodes_;
     steady_time probed_at_ = steady_time::min();
+    bool is_stuck_ = false;
     bool is_store_intact_ = false;
     bool was_ready_ = false;
     bool was_compared_ = false;
@@ -80255,6 +80261,8 @@ private:
     [[nodiscard]] std::vector<std::string> absent_witnesses() const;
 
     [[nodiscard]] std::vector<std::string> silent_witnesses() const;
+
+    [[nodiscard]] std::optional<causality::replica_id> running_start(const std::string& name) const;
     void review_claims(steady_time now);
     void advance_claims(steady_time now, output& out);
 
@@ -82181,6 +82189,8 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         return next_comparison_.reset();
     }
     tell_ready(out);
+    if (readiness_.needs_own_probes(now) && readiness_.begin_probes(now, now))
+        probe_replicas(now, out);
     items_.tick(now, found_);
     pass_on(now, out);
     for (comparison& c : comparisons_) {
@@ -82265,6 +82275,7 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
                 go_on(*c, now, out);
                 break;
             case reconcile_news::failed:
+                if (c->what.is_urgent) readiness_.set_stuck(true);
                 ranges_.postpone(c->what.peer);
                 end(*c, false, now, out);
 
@@ -83709,6 +83720,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     const bool is_ready = ranges_.is_ready() && !blocked_.has_missing();
     const bool is_changing = view_.next() != nullptr;
+    if (is_ready) readiness_.set_stuck(false);
 
     if (is_ready && ranges_.size() > 0 &&
         std::ranges::all_of(ranges_.all(), &held_range::is_complete_on_majority))
@@ -84698,7 +84710,7 @@ std::optional<std::string> replicator<State>::reclaim_quota(const std::string& n
     if (has_handed_off()) return "this node is stopping";
     for (const link& peer : mesh_.links()) {
 
-        if (!mesh_.is_present(peer) || (peer.seems_down() && given_up_.contains(peer.at))) continue;
+        if (!mesh_.is_present(peer) || peer.seems_down()) continue;
 
         if (peer.start.synced.round < round) return "waits for " + peer.at;
 
@@ -84708,7 +84720,7 @@ std::optional<std::string> replicator<State>::reclaim_quota(const std::string& n
         const std::string source = mesh_.find_awaited();
         return "waits for " + (source.empty() ? "other members to appear" : source);
     }
-    const std::optional<causality::replica_id> running = is_silent ? std::nullopt : id_of(name);
+    const std::optional<causality::replica_id> running = running_start(name);
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
@@ -84738,8 +84750,16 @@ template <crdt::delta_lattice State>
 std::optional<causality::replica_id> replicator<State>::id_of(const std::string& name) const {
     if (name == name_) return me_;
     const link* const peer = mesh_.find_peer(name);
-    if (peer == nullptr || !peer->has_id() || !mesh_.is_present(*peer)) return std::nullopt;
+    if (peer == nullptr || !peer->has_id()) return std::nullopt;
     return peer->id();
+}
+
+template <crdt::delta_lattice State>
+std::optional<causality::replica_id> replicator<State>::running_start(
+    const std::string& name) const {
+    const link* const peer = mesh_.find_peer(name);
+    if (peer != nullptr && (peer->seems_down() || !mesh_.is_present(*peer))) return std::nullopt;
+    return id_of(name);
 }
 
 template <crdt::delta_lattice State>
@@ -84751,15 +84771,14 @@ std::vector<quota_holder> replicator<State>::quota_holders(
     for (const auto& [id, start] : ledger().starts)
         if (!start.node.empty()) names[id.id] = start.node;
 
-    const std::vector<std::string> silent = silent_witnesses();
     std::map<std::pair<std::string, bool>, std::uint64_t> sums;
     for (const auto& [id, quota] : counter.quotas()) {
         if (quota == 0) continue;
         const std::string& name = names[ledger().holder_of(id).id];
-        sums[{name, id_of(name) == id && std::ranges::count(silent, name) == 0}] += quota;
+        sums[{name, running_start(name) == id}] += quota;
     }
 
-    for (const std::string& name : silent) sums.try_emplace({name, false}, 0);
+    for (const std::string& name : silent_witnesses()) sums.try_emplace({name, false}, 0);
     std::vector<quota_holder> holders;
     holders.reserve(sums.size());
     for (const auto& [holder, quota] : sums)
@@ -85463,9 +85482,11 @@ std::vector<peer_wait> delta_mesh<State>::waits() const {
             {.peer = name, .cause = responds ? wait_cause::catching_up : wait_cause::contact});
     }
     if (!all.empty()) return all;
-    for (const link& p : links())
-        if (!p.has_left && p.start.synced.level <= own_.level && !given_up_.contains(p.at))
-            all.push_back({.peer = p.at, .cause = wait_cause::catching_up});
+    for (const link& p : links()) {
+        if (p.has_left || p.start.synced.level > own_.level || given_up_.contains(p.at)) continue;
+        const auto cause = p.seems_down() ? wait_cause::contact : wait_cause::catching_up;
+        all.push_back({.peer = p.at, .cause = cause});
+    }
     return all;
 }
 
@@ -85740,7 +85761,7 @@ std::vector<peer_wait> replicator<State>::waits(steady_time  ) const {
 template <crdt::delta_lattice State>
 std::size_t replicator<State>::replicas_read(std::uint64_t round) const {
 
-    std::size_t count = has_reported_ready_ || mesh_.find_awaited().empty() ? 1 : 0;
+    std::size_t count = mesh_.find_awaited().empty() ? 1 : 0;
     for (const link& peer : mesh_.links()) {
         const detail::round_response& synced = peer.start.synced;
         if (synced.round >= round && synced.level == detail::data_level::complete) ++count;

@@ -3,6 +3,7 @@
 // A ready node of a map can serve. A healthy one also sees a majority of each key's replicas.
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include <coterie/core/peer_wait.hpp>
@@ -109,4 +110,24 @@ TEST_CASE("an empty or restored node of a map is not ready before it is healthy"
     c.start("d");
     c.start("e");
     CHECK(c.becomes_ready("a"));
+}
+
+TEST_CASE("a replacement names the dead replicas that it has never met, without being asked") {
+    five_nodes c;
+    c.crash("d");
+    c.crash("e");
+    c.world.run_for(seconds(120));
+    for (const char* name : {"x", "y"}) c.start(name);
+    c.world.run_for(seconds(5));
+    std::optional<clustered_world::change_result> result;
+    c.begin_change("a", {"a", "b", "c", "x", "y"}, result);
+    c.world.run_for(seconds(60));
+    REQUIRE_FALSE(result.has_value());
+
+    for (const char* name : {"a", "b", "c", "x", "y"})
+        for (const peer_wait& wait : c.world.program<sim::host>(c.id(name))->waits())
+            if (wait.cause == wait_cause::replica) c[name].accept_loss(wait.peer);
+    CHECK(c.wait_for(result).has_value());
+    CHECK(c.read_all("x") == clustered_world::key_count);
+    CHECK(c.stale_reads == 0);
 }

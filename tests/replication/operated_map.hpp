@@ -129,8 +129,9 @@ private:
         if (operator_runs::is_working(run_, wait.peer) || !nodes_.contains(node.name())) return;
         ++tally[std::string("waits for a ") + describe(wait.cause)];
         if (wait.cause == wait_cause::contact) node.give_up_on(wait.peer);
-        // A deaf node seems to be catching up, until the operator looks at it.
-        if (wait.cause == wait_cause::replica || wait.cause == wait_cause::catching_up)
+        // To the ring manager a deaf node seems to be catching up, until the operator looks at it.
+        const bool is_deaf = wait.cause == wait_cause::catching_up && wait.protocol == "map ring";
+        if (wait.cause == wait_cause::replica || is_deaf)
             nodes_.at(node.name()).accept_loss(wait.peer);
     }
 

@@ -53,7 +53,7 @@ TEST_CASE("drawn actions find a replacement that waits for the dead node", "[slo
     // This needs the actions that one seed draws, and the timing of another.
     const auto scenario = test::operator_runs::scenario_of<test::operated_map>(222);
     auto setup = scenario.setup(222);
-    setup.seed = 2;
+    setup.seed = 18;
     const auto run = [&] { return scenario.run(setup, nullptr).failure; };
     CHECK(
         test::with_mutant("change_distrusts_replica", run).starts_with("a procedure does not end"));

@@ -98,14 +98,30 @@ TEST_CASE("the refusal, the waits and the holders name a killed node that withho
 }
 
 TEST_CASE("two listed peers that are dead are reclaimed at the same time") {
-    deployment c(3, true);
-    for (unsigned n = 0; n < 3; ++n) c.stock_up(n);
-    c.world.crash(1);
+    deployment c(4, true);
+    for (unsigned n = 0; n < 4; ++n) c.stock_up(n);
     c.world.crash(2);
-    c.at(0).reclaim_quota("n1", seconds(10), [](const auto& done) { CHECK(done.has_value()); });
-    CHECK(c.reclaim(0, "n2").has_value());
+    c.world.crash(3);
+    c.at(0).reclaim_quota("n2", seconds(10), [](const auto& done) { CHECK(done.has_value()); });
+    CHECK(c.reclaim(GENERATE(0U, 1U), "n3").has_value());
     c.settle();
-    CHECK(c.quota(0) == 300);
+    CHECK(c.quota(0) + c.quota(1) == 400);
+}
+
+TEST_CASE("a listed peer that dies while the cluster waits for another one is named as silent") {
+    deployment c(4, true);
+    c.world.crash(3);
+    for (unsigned n = 0; n < 3; ++n) c.world.restart(n);
+    c.settle();
+    c.world.crash(2);
+    for (int turn = 0; turn < 2; ++turn) {
+        c.settle();
+        for (unsigned n = 0; n < 2; ++n)
+            for (const peer_wait& wait : c.node(n).waits())
+                if (wait.cause == wait_cause::contact) c.node(n).give_up_on(wait.peer);
+    }
+    CHECK(c.is_ready(0));
+    CHECK(c.is_ready(1));
 }
 
 TEST_CASE("two nodes that reclaim one listed peer at the same time get its quota once") {
@@ -167,9 +183,7 @@ TEST_CASE("the first node stays ready while another one joins, and if that one d
         CHECK(c.is_ready(0));
         c.world.run_for(minutes(1));
     }
-    const auto count = [](const shop& s) { return s.items.size(); };
-    CHECK(c.complete<std::size_t>([&](auto done) { c.at(0).read(count, 1, seconds(1), done); }) ==
-          1U);
+    CHECK(c.try_update(0, test::add_item(2)).has_value());
 
     // The dead node might have been a member of a larger cluster, whose data a new node needs.
     CHECK(c.node(0).waits() ==
@@ -223,14 +237,19 @@ TEST_CASE("a remove that races with an heir's increment spares what the heir has
 // Each transfer has two replica ids of 16 bytes, and an amount.
 TEST_CASE("each restart adds one transfer to each bounded counter in which the node has quota") {
     using credits = crdt::or_map<int, crdt::bounded_counter<>>;
-    const auto size_after_restarts = [](int keys, unsigned restarts) {
+    const bool is_graceful = GENERATE(true, false);
+    const auto size_after_restarts = [is_graceful](int keys, unsigned restarts) {
         test::replicator_cluster<credits> c(3);
         const auto give = [keys](credits& all, replica_id me) {
             for (int key = 0; key < keys; ++key)
                 REQUIRE(all.update(me, key, [&](auto& one) { return one.increment(me, 1000); }));
         };
         for (unsigned n = 0; n < 3; ++n) c.update(n, give, 3);
-        for (unsigned i = 0; i < restarts; ++i) c.restart_gracefully(i % 3);
+        for (unsigned i = 0; i < restarts; ++i) {
+            if (is_graceful) REQUIRE(c.stop(i % 3).empty());
+            c.world.restart(i % 3);
+            c.settle();
+        }
         return encode(c.converged()).size();
     };
     const std::size_t per_key_and_restart =

@@ -104,8 +104,7 @@ public:
     /// Returns how many ready replicas, with this one, the value includes as of a round.
     [[nodiscard]] std::size_t replicas_read(std::uint64_t round) const;
 
-    /// Returns the replica id of this node or of a peer. It is unknown until the peer has responded, once it is gone, and for one
-    /// of 0.3.0.
+    /// Returns the replica id of this node or of a peer. It is unknown until the peer has responded, and for one of 0.3.0.
     [[nodiscard]] std::optional<causality::replica_id> id_of(const std::string& name) const;
     /// Returns the nodes that hold quota of a counter in the value, sorted by name. A node that does not respond, and that a
     /// claim would wait for, is listed even without quota.
@@ -265,6 +264,8 @@ private:
     [[nodiscard]] std::vector<std::string> absent_witnesses() const;
     /// Returns the absent witnesses, and the peers that seem down.
     [[nodiscard]] std::vector<std::string> silent_witnesses() const;
+    /// As `id_of`, but empty for a peer that seems down or is gone.
+    [[nodiscard]] std::optional<causality::replica_id> running_start(const std::string& name) const;
     void review_claims(steady_time now);
     void advance_claims(steady_time now, output& out);
 

@@ -44,6 +44,11 @@ public:
         probed_at_ = now;
         return true;
     }
+    /// A replica that fails to copy a range probes by itself, so that its waits tell a dead peer from a slow one.
+    void set_stuck(bool is_stuck) noexcept { is_stuck_ = is_stuck; }
+    [[nodiscard]] bool needs_own_probes(steady_time now) const noexcept {
+        return is_stuck_ && now >= probed_at_ + std::chrono::seconds(1);
+    }
     /// Returns whether a node gets a probe of this round, and notes that.
     bool probe(const std::string& name, steady_time since) {
         probed_node& node = nodes_[name];
@@ -66,7 +71,7 @@ public:
     }
     /// Returns whether a node responds, as far as the probes or else the failure detector tell.
     [[nodiscard]] bool seems_up(const std::string& name, bool is_reachable, steady_time now) const {
-        // Only the callers of readiness cause probes, so their outcome soon gets old.
+        // Probes stop when nobody asks for readiness, so their outcome soon gets old.
         if (now >= saturating_add(probed_at_, std::chrono::seconds(15))) return is_reachable;
         const probed_node node = at(name);
         if (is_silent(node) || node.has_newer_view) return false;
@@ -136,6 +141,7 @@ private:
 
     std::map<std::string, probed_node> nodes_;  // of the view
     steady_time probed_at_ = steady_time::min();
+    bool is_stuck_ = false;
     bool is_store_intact_ = false;
     bool was_ready_ = false;
     bool was_compared_ = false;

@@ -76,6 +76,8 @@ void basic_replica<Key, Value, Mistakes>::compare_next(steady_time now, output& 
         return next_comparison_.reset();
     }
     tell_ready(out);
+    if (readiness_.needs_own_probes(now) && readiness_.begin_probes(now, now))
+        probe_replicas(now, out);
     items_.tick(now, found_);
     pass_on(now, out);
     for (comparison& c : comparisons_) {
@@ -161,6 +163,7 @@ void basic_replica<Key, Value, Mistakes>::pass_on(steady_time now, output& out, 
                 go_on(*c, now, out);
                 break;
             case reconcile_news::failed:
+                if (c->what.is_urgent) readiness_.set_stuck(true);
                 ranges_.postpone(c->what.peer);
                 end(*c, false, now, out);
                 // Most of the time is for those that answer.

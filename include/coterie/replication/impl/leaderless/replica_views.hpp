@@ -97,6 +97,7 @@ template <class Key, replicated_value Value, class Mistakes>
 void basic_replica<Key, Value, Mistakes>::tell_ready(output& out) {
     const bool is_ready = ranges_.is_ready() && !blocked_.has_missing();
     const bool is_changing = view_.next() != nullptr;
+    if (is_ready) readiness_.set_stuck(false);
     // A node that was empty at its start may serve for a long time before anybody asks whether it is ready.
     if (is_ready && ranges_.size() > 0 &&
         std::ranges::all_of(ranges_.all(), &held_range::is_complete_on_majority))

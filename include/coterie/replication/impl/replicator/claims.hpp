@@ -176,8 +176,8 @@ std::optional<std::string> replicator<State>::reclaim_quota(const std::string& n
     if (is_silent && mesh_.find_peer(name) != nullptr) mesh_.give_up_on(name);
     if (has_handed_off()) return "this node is stopping";
     for (const link& peer : mesh_.links()) {
-        // Those who are reclaimed at the same time must not wait for each other.
-        if (!mesh_.is_present(peer) || (peer.seems_down() && given_up_.contains(peer.at))) continue;
+        // The claim still waits for a silent peer, but two reclaims of dead peers must not wait for each other.
+        if (!mesh_.is_present(peer) || peer.seems_down()) continue;
         // Only a response shows that the start of a peer is running, and must be spared.
         if (peer.start.synced.round < round) return "waits for " + peer.at;
         // A peer of 0.3.0 has no rounds, and may hold back a decrement of that node.
@@ -187,7 +187,7 @@ std::optional<std::string> replicator<State>::reclaim_quota(const std::string& n
         const std::string source = mesh_.find_awaited();
         return "waits for " + (source.empty() ? "other members to appear" : source);
     }
-    const std::optional<causality::replica_id> running = is_silent ? std::nullopt : id_of(name);
+    const std::optional<causality::replica_id> running = running_start(name);
 
     std::set<causality::replica_id> ended = unregistered_starts(name);
     for (const causality::replica_id& id : ledger().starts_of(name)) ended.insert(id);
@@ -217,8 +217,16 @@ template <crdt::delta_lattice State>
 std::optional<causality::replica_id> replicator<State>::id_of(const std::string& name) const {
     if (name == name_) return me_;
     const link* const peer = mesh_.find_peer(name);
-    if (peer == nullptr || !peer->has_id() || !mesh_.is_present(*peer)) return std::nullopt;
+    if (peer == nullptr || !peer->has_id()) return std::nullopt;
     return peer->id();
+}
+
+template <crdt::delta_lattice State>
+std::optional<causality::replica_id> replicator<State>::running_start(
+    const std::string& name) const {
+    const link* const peer = mesh_.find_peer(name);
+    if (peer != nullptr && (peer->seems_down() || !mesh_.is_present(*peer))) return std::nullopt;
+    return id_of(name);
 }
 
 template <crdt::delta_lattice State>
@@ -230,15 +238,14 @@ std::vector<quota_holder> replicator<State>::quota_holders(
     for (const auto& [id, start] : ledger().starts)
         if (!start.node.empty()) names[id.id] = start.node;
 
-    const std::vector<std::string> silent = silent_witnesses();
     std::map<std::pair<std::string, bool>, std::uint64_t> sums;
     for (const auto& [id, quota] : counter.quotas()) {
         if (quota == 0) continue;
         const std::string& name = names[ledger().holder_of(id).id];
-        sums[{name, id_of(name) == id && std::ranges::count(silent, name) == 0}] += quota;
+        sums[{name, running_start(name) == id}] += quota;
     }
     // Even without quota, such a node holds up each claim.
-    for (const std::string& name : silent) sums.try_emplace({name, false}, 0);
+    for (const std::string& name : silent_witnesses()) sums.try_emplace({name, false}, 0);
     std::vector<quota_holder> holders;
     holders.reserve(sums.size());
     for (const auto& [holder, quota] : sums)

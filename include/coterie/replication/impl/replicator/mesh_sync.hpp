@@ -136,9 +136,11 @@ std::vector<peer_wait> delta_mesh<State>::waits() const {
             {.peer = name, .cause = responds ? wait_cause::catching_up : wait_cause::contact});
     }
     if (!all.empty()) return all;
-    for (const link& p : links())
-        if (!p.has_left && p.start.synced.level <= own_.level && !given_up_.contains(p.at))
-            all.push_back({.peer = p.at, .cause = wait_cause::catching_up});
+    for (const link& p : links()) {
+        if (p.has_left || p.start.synced.level > own_.level || given_up_.contains(p.at)) continue;
+        const auto cause = p.seems_down() ? wait_cause::contact : wait_cause::catching_up;
+        all.push_back({.peer = p.at, .cause = cause});
+    }
     return all;
 }
 

@@ -264,8 +264,8 @@ std::vector<peer_wait> replicator<State>::waits(steady_time /*now*/) const {
 
 template <crdt::delta_lattice State>
 std::size_t replicator<State>::replicas_read(std::uint64_t round) const {
-    // A node that is not ready may be empty, and proves nothing.
-    std::size_t count = has_reported_ready_ || mesh_.find_awaited().empty() ? 1 : 0;
+    // A node that awaits a state may be empty, and proves nothing.
+    std::size_t count = mesh_.find_awaited().empty() ? 1 : 0;
     for (const link& peer : mesh_.links()) {
         const detail::round_response& synced = peer.start.synced;
         if (synced.round >= round && synced.level == detail::data_level::complete) ++count;
