@@ -76279,7 +76279,7 @@ public:
 
     [[nodiscard]] timestamp purgeable() const noexcept {
         if (is_withheld()) return {};
-        return keeps_times() ? stored_->purgeable : end_of_time;
+        return compares_ && stored_.has_value() ? stored_->purgeable : end_of_time;
     }
 
     [[nodiscard]] std::optional<steady_time> next_review() const noexcept { return next_review_; }

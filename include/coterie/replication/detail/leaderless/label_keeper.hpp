@@ -32,7 +32,6 @@
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
-#include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::replication::detail {
@@ -112,7 +111,7 @@ public:
     /// Returns the time up to which expired deletions may be forgotten. The store must have it, or a restart could deny it.
     [[nodiscard]] timestamp purgeable() const noexcept {
         if (is_withheld()) return {};
-        return keeps_times() ? stored_->purgeable : end_of_time;
+        return compares_ && stored_.has_value() ? stored_->purgeable : end_of_time;
     }
 
     [[nodiscard]] std::optional<steady_time> next_review() const noexcept { return next_review_; }

@@ -25,7 +25,6 @@
 #include <coterie/replication/held_ranges.hpp>
 #include <coterie/replication/ring_view.hpp>
 #include <coterie/replication/store_event.hpp>
-#include <coterie/replication/store_message.hpp>
 #include <coterie/replication/store_operation.hpp>
 #include <coterie/replication/value.hpp>
 
