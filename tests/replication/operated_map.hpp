@@ -129,10 +129,10 @@ private:
         if (operator_runs::is_working(run_, wait.peer) || !nodes_.contains(node.name())) return;
         ++tally[std::string("waits for a ") + describe(wait.cause)];
         if (wait.cause == wait_cause::contact) node.give_up_on(wait.peer);
-        // To the ring manager a deaf node seems to be catching up, until the operator looks at it.
-        const bool is_deaf = wait.cause == wait_cause::catching_up && wait.protocol == "map ring";
-        if (wait.cause == wait_cause::replica || is_deaf)
-            nodes_.at(node.name()).accept_loss(wait.peer);
+        if (wait.cause == wait_cause::replica) nodes_.at(node.name()).accept_loss(wait.peer);
+        // To the ring manager a deaf node seems to be catching up, until the operator stops it.
+        if (wait.cause == wait_cause::catching_up && wait.protocol == "map ring")
+            run_.world.crash(run_.world.find(wait.peer).value_or(0));
     }
 
     void remove_faulty_nodes() {

@@ -159,7 +159,8 @@ void replicator<State>::advance_claims(steady_time now, output& out) {
     detail::ledger entries;
     for (const causality::replica_id& id : estate_.claims) {
         const detail::succession claim = ledger().at(id).quota;
-        COTERIE_ASSERT(claim.has_heir() && !claim.is_granted() && "a rival has ended the claim");
+        COTERIE_ASSERT(claim.has_heir() && !claim.is_granted() &&
+                       "a claim that a rival has beaten is not granted");
         entries.starts[id].quota = claim.granted_to(claim.heir);
     }
     write_ledger(entries, now, out);
