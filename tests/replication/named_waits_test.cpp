@@ -33,6 +33,7 @@
 #include <coterie/replication/store_driver.hpp>
 #include <coterie/sim/host.hpp>
 #include <coterie/sim/world.hpp>
+#include <coterie/trace/node_id.hpp>
 
 #include "support/catch.hpp"
 
@@ -211,6 +212,38 @@ TEST_CASE("an empty node of a map names the dead replica, which only accept_loss
         c.world.run_for(seconds(10));
     }
     CHECK(c.waits_of("a") == "map b quorum, map c quorum");
+}
+
+TEST_CASE("the wait of an empty node of a map for a deaf replica ends after that one is stopped") {
+    using value = replication::last_writer_wins<std::string>;
+    using cluster = replication::clustered_map<std::string, value>;
+    std::optional<cluster> on_a;
+    waiting_hosts c([&](host& node) {
+        const auto ring = placement::hash_ring::make({{.name = "a"}, {.name = "b"}, {.name = "c"}});
+        const cluster added = cluster::add(node, "map", ring.value(), {}).value();
+        added.map().on_event(replication::store_driver(
+            added.map(), replication::memory_store<std::string, value>()));
+        if (node.name() == "a") on_a = added;
+    });
+    for (const char* name : {"a", "b", "c"}) c.start(name);
+    REQUIRE(c.is_ready("a"));
+
+    // Node c restarts too, so that it keeps asking for what it never hears.
+    c.world.links().cut_for_good(2, /*may_send=*/true);
+    for (const trace::node_id id : {0U, 2U}) {
+        c.world.crash(id);
+        c.world.at(id).disk().wipe();
+        c.world.restart(id);
+    }
+    CHECK_FALSE(c.is_ready("a"));
+    const peer_wait deaf{.protocol = "map ring", .peer = "c", .cause = wait_cause::catching_up};
+    CHECK(std::ranges::count(c["a"].waits(), deaf) == 1);
+
+    c.crash("c");
+    CHECK_FALSE(c.is_ready("a"));
+    CHECK(c.waits_of("a") == "map c replica");
+    if (on_a.has_value()) on_a->accept_loss("c");
+    CHECK(c.is_ready("a"));
 }
 
 TEST_CASE("a new node of a map names a node that has another first ring") {
