@@ -76242,8 +76242,8 @@ public:
     static constexpr std::chrono::seconds review_interval{1};
 
     label_keeper(std::chrono::nanoseconds grace, bool compares) noexcept
-
         : longest_absence_(
+
               std::max<milliseconds>(std::chrono::floor<milliseconds>(grace), 4 * review_interval)),
           compares_(compares) {}
 

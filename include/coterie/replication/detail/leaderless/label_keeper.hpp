@@ -74,8 +74,8 @@ public:
 
     // Comparisons take time, so a very short grace period must not make healthy replicas overdue.
     label_keeper(std::chrono::nanoseconds grace, bool compares) noexcept
-        // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has floor
         : longest_absence_(
+              // NOLINTNEXTLINE(misc-include-cleaner): <chrono> has floor
               std::max<milliseconds>(std::chrono::floor<milliseconds>(grace), 4 * review_interval)),
           compares_(compares) {}
 
