@@ -58,10 +58,9 @@ public:
 
     /// Counts an event of `r`. Returns: the name of the event. Errors: counter_exhausted; then nothing changes.
     expected<dot<Replica>, causality_errc> increment(const Replica& r) {
-        const std::uint64_t counter = events_.at(r);
-        if (counter >= max_counter) return unexpected(causality_errc::counter_exhausted);
-        events_.raise(r, counter + 1);
-        return dot<Replica>{r, counter + 1};
+        const std::uint64_t counter = events_.seen_.increment(r, max_counter);
+        if (counter == 0) return unexpected(causality_errc::counter_exhausted);
+        return dot<Replica>{r, counter};
     }
 
     /// Adds all events that `other` has seen.

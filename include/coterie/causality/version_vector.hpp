@@ -104,6 +104,8 @@ public:
 
 private:
     friend struct codec<version_vector>;
+    template <replica_name>
+    friend class vector_clock;
 
     struct cursor {
         const detail::counter_table<Replica>* table;

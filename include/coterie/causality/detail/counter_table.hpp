@@ -70,6 +70,14 @@ public:
         return n;
     }
 
+    /// Adds one to a counter that is below `most`. Returns: the sum, or zero if the counter has reached `most`.
+    std::uint64_t increment(const Replica& r, std::uint64_t most) {
+        if (const std::size_t i = find(r); i != size())
+            return counters_[i] < most ? ++counters_[i] : 0;
+        insert(r, 1);
+        return 1;
+    }
+
     /// Forgets a replica.
     void erase(const Replica& r) {
         const std::size_t i = find(r);
@@ -230,10 +238,22 @@ private:
         counter_table merged;
         merged.replicas_.reserve(size() + other.size());
         merged.counters_.reserve(size() + other.size());
+        // A copy of a name may throw, so the own names move over after all copies.
+        constexpr bool moves_names =
+            !std::is_trivially_copyable_v<Replica> && std::is_nothrow_move_assignable_v<Replica>;
+        std::vector<std::size_t> own_places;
+        if (moves_names) own_places.reserve(size());
         for_each_pair(*this, other, [&](const Replica& r, std::uint64_t a, std::uint64_t b) {
-            merged.append(r, std::max(a, b));
+            if (moves_names && a != 0) {
+                own_places.push_back(merged.size());
+                merged.append(Replica(), std::max(a, b));
+            } else {
+                merged.append(r, std::max(a, b));
+            }
             return true;
         });
+        for (std::size_t i = 0; i < own_places.size(); ++i)
+            merged.replicas_[own_places[i]] = std::move(replicas_[i]);
         *this = std::move(merged);
     }
 
