@@ -65,19 +65,22 @@ void add_counter_rows() {
         merges<plain_pn_counter>());
 }
 
-constexpr std::size_t set_size = 100;
 constexpr std::size_t set_count = 32;
+
+/// A table grows in steps, so a single size would lie either just before a step or just after one.
+constexpr std::size_t size_of_set(std::size_t index) { return 60 + 4 * index; }
 
 /// Returns sets of strings. Sets of the same index share half of their elements, whoever the writer is.
 template <class Set>
 std::vector<Set> sets_of(const replica_id& writer) {
     std::vector<Set> sets(set_count);
     std::size_t number = 0;
-    for (Set& set : sets) {
-        for (std::size_t i = 0; i < set_size; ++i) {
-            const replica_id& adder = i < set_size / 2 ? common_writer : writer;
+    for (std::size_t index = 0; index < set_count; ++index) {
+        const std::size_t size = size_of_set(index);
+        for (std::size_t i = 0; i < size; ++i) {
+            const replica_id& adder = i < size / 2 ? common_writer : writer;
             const auto element = bench::element<std::string>(adder.id << 32 | ++number);
-            bench::require(set.add(adder, element).has_value(), "an element is added");
+            bench::require(sets[index].add(adder, element).has_value(), "an element is added");
         }
     }
     return sets;
@@ -87,6 +90,7 @@ std::vector<Set> sets_of(const replica_id& writer) {
 template <class Set>
 auto set_additions() {
     return [](benchmark::State& state) {
+        constexpr std::size_t set_size = 100;
         std::vector<std::string> elements(set_count * set_size);
         for (std::size_t i = 0; i < elements.size(); ++i) {
             elements[i] = bench::element<std::string>(i);
@@ -106,7 +110,7 @@ template <class Set>
 auto set_merges() {
     const auto merge = [theirs = sets_of<Set>(remote_writer)](Set& mine, std::size_t i) {
         mine.merge(theirs[i]);
-        bench::require(mine.size() == set_size + set_size / 2, "a merge has the elements of both");
+        bench::require(mine.size() == size_of_set(i) / 2 * 3, "a merge has the elements of both");
     };
     return on_copies(sets_of<Set>(local_writer), merge);
 }
@@ -116,7 +120,8 @@ void add_set_rows() {
     using hashed = plain::hashed_set<std::string>;
     using sorted = plain::sorted_set<std::string>;
     row("OR-Set: add a string", set_additions<or_set>(), "a hash table", set_additions<hashed>());
-    row("OR-Set: merge 100 strings", set_merges<or_set>(), "a sorted vector", set_merges<sorted>());
+    row("OR-Set: merge 60 to 184 strings", set_merges<or_set>(), "a sorted vector",
+        set_merges<sorted>());
 }
 
 struct plain_register {

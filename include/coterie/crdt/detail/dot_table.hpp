@@ -354,6 +354,11 @@ private:
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
     static_assert(most_without_index < dot_block<T>::least_with_holes);
 
+    /// The rows for which a new index has room. Each rebuild hashes all values again, so a small table gets more room.
+    static constexpr std::size_t room_for(std::size_t rows) {
+        return std::max<std::size_t>(rows + std::min<std::size_t>(rows / 2, 256), 4);
+    }
+
     /// The hash in the index, or zero without one.
     [[nodiscard]] std::uint64_t hash(const T& x) const {
         return index_.is_built() ? coterie::detail::hash_in_table(index_.key(), x) : 0;
@@ -457,7 +462,7 @@ private:
 
     /// Gives memory back, after more than half of the rows have gone.
     void trim() {
-        if (index_.bytes() / (4 * sizeof(row)) <= rows() + 8) return;
+        if (index_.bytes() / (4 * sizeof(row)) <= room_for(rows()) + 8) return;
         columns_.compact();
         index_ = {};
         doubles_ = {};
@@ -468,7 +473,7 @@ private:
     /// Where this throws, the index is what it was.
     [[gnu::noinline, gnu::flatten]] void build_index() {
         dot_table built;
-        built.index_.reset(std::max<std::size_t>(rows(), 4));
+        built.index_.reset(room_for(rows()));
         add_to_index(built, [this](auto&& f) { columns_.for_each_row_in_memory(f); });
         index_ = std::move(built.index_);
         doubles_ = std::move(built.doubles_);
