@@ -51,9 +51,7 @@ template <class Key>
 struct our_counters {
     crdt::or_map<Key, crdt::pn_counter<>> map;
 
-    auto increment(const replica_id& r, const Key& key) {
-        return map.update(r, key, [&](auto& counter) { return counter.increment(r); });
-    }
+    auto increment(const replica_id& r, const Key& key) { return map.increment(r, key); }
     void merge(const our_counters& other) { map.merge(other.map); }
     void merge(const decltype(map)& delta) { map.merge(delta); }
     [[nodiscard]] std::int64_t value(const Key& key) const {

@@ -83,11 +83,8 @@ counted_cart count_edit(counted_cart& cart, const cart_step& step, std::size_t i
     const std::size_t me = step.replica;
     if (step.what == cart_step::kind::remove) return cart.remove(me, item);
     const auto by = static_cast<std::uint64_t>(step.count);
-    const auto change = [&](auto& amount) {
-        return step.what == cart_step::kind::put ? amount.increment(me, by)
-                                                 : amount.decrement(me, by);
-    };
-    return cart.update(me, item, change).value();
+    if (step.what == cart_step::kind::put) return cart.increment(me, item, by).value();
+    return cart.decrement(me, item, by).value();
 }
 
 /// The three kinds of cart on all replicas, and the edits that each replica has seen.

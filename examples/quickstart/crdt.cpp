@@ -17,10 +17,7 @@ using shopping_cart = crdt::or_map<std::string, crdt::pn_counter<>>;
 
 void add(shopping_cart& cart, const causality::replica_id& replica,
          const std::string& item, int amount) {
-    const auto increment = [&](auto& quantity) {
-        return quantity.increment(replica, amount);
-    };
-    const auto delta = cart.update(replica, item, increment);
+    const auto delta = cart.increment(replica, item, amount);
     if (!delta) {
         std::cerr << "cannot add " << item << ": " << describe(delta.error()) << '\n';
         std::exit(1);

@@ -37,8 +37,7 @@ void print(const std::string& line) {
 void count_word(const adapt::asio_handle<shared_counts>& shared,
                 const std::string& word) {
     const auto increment = [word](word_counts& counts, causality::replica_id me) {
-        return counts.update(me, word,
-                             [&](auto& count) { return count.increment(me); });
+        return counts.increment(me, word);
     };
     const std::chrono::seconds timeout(5);
     const auto stored = shared.update(increment, timeout, asio::use_future).get();

@@ -125,6 +125,14 @@ crdt::or_map<K, V> change(crdt::or_map<K, V>& s, std::uint64_t r, std::uint64_t 
         if (what % 8 == 7) return s.clear(named(r));
         if (what % 8 > 4) return s.remove(named(r), key);
     }
+    // Odd amounts take the map's own calls, which must have the same results as an update.
+    if constexpr (std::same_as<V, crdt::pn_counter<>>) {
+        if (x / 3 % 2 == 1 && what / 8 % 2 == 1)
+            return delta_or_none(s.decrement(named(r), key, x / 3));
+    }
+    if constexpr (requires { s.increment(named(r), key); }) {
+        if (x / 3 % 2 == 1) return delta_or_none(s.increment(named(r), key, x / 3));
+    }
     return delta_or_none(
         s.update(named(r), key, [&](V& value) { return change(value, r, what / 8, x / 3); }));
 }

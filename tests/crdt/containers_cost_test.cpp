@@ -124,6 +124,19 @@ TEST_CASE(
         "an or_map in an or_map", less);
 }
 
+TEST_CASE(
+    "an increment in a map costs little more after many replicas have counted than after few") {
+    crdt::or_map<number, crdt::pn_counter<>> counts;
+    std::vector<cost> increments;
+    number replicas = 0;
+    for (number n = 100; n <= 10'000; n *= 10) {
+        for (; replicas < n; ++replicas) REQUIRE(counts.increment({replicas, 1}, 0));
+        const auto increment = [&] { REQUIRE(counts.increment({n / 2, 1}, 0, 1'000'000'000'000)); };
+        increments.push_back({n, test::steps_of(increment)});
+    }
+    CHECK(test::spread_of(increments) < 2);
+}
+
 TEST_CASE("a large value of a map is read and changed at the cost of a small one") {
     const auto check_value = []<class Value>(const char* name, Value /*kind*/) {
         INFO(name);

@@ -329,8 +329,10 @@ private:
             if (value.items.contains(earlier)) removed_by_[number] = earlier;
             value.items.remove(me, earlier);
             value.updates.add(number);
-            run_.expect(value.items.add(me, number) && count(value.total) &&
-                            value.counts.update(me, number % keys, count),
+            const int key = number % keys;
+            const auto counted = earlier % 2 == 0 ? value.counts.increment(me, key, number)
+                                                  : value.counts.update(me, key, count);
+            run_.expect(value.items.add(me, number) && count(value.total) && counted,
                         "an update fails");
             change_stock(value.stock, me, number);
         };

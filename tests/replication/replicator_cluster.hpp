@@ -49,9 +49,8 @@ inline auto add_item(int item) {
 /// Counts in the first `keys` keys of the map, and in the plain counter.
 inline auto view_pages(int amount, int keys = 1) {
     return [amount, keys](shop& s, causality::replica_id me) {
-        const auto count = [&](crdt::pn_counter<>& views) { return views.increment(me, amount); };
-        REQUIRE(count(s.visits));
-        for (int key = 0; key < keys; ++key) REQUIRE(s.views.update(me, key, count));
+        REQUIRE(s.visits.increment(me, amount));
+        for (int key = 0; key < keys; ++key) REQUIRE(s.views.increment(me, key, amount));
     };
 }
 

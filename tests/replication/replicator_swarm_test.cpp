@@ -138,8 +138,10 @@ private:
             if (what == kind::add) REQUIRE(s.items.add(me, key));
             if (what == kind::remove) s.items.remove(me, key);
             if (what == kind::reset) s.views.remove(me, key);
-            if (what == kind::count)
-                REQUIRE((increment(s.visits) && s.views.update(me, key, increment)));
+            if (what != kind::count) return;
+            REQUIRE(increment(s.visits));
+            REQUIRE((number % 2 == 0 ? s.views.increment(me, key, amount)
+                                     : s.views.update(me, key, increment)));
         };
         const std::size_t replicas = 1 + below(nodes_);
         const auto done = [this, n, number, replicas](const shop_cluster::result& result) {

@@ -5,7 +5,7 @@
 // value survives, and the key with it. Values may be or_maps too.
 //
 //   crdt::or_map<std::string, crdt::pn_counter<>> cart;
-//   auto delta = cart.update(me, "apples", [&](auto& amount) { return amount.increment(me, 3); });
+//   auto delta = cart.increment(me, "apples", 3);     // `update` changes a value of any type
 //   cart.remove(me, "pears");
 //   if (const auto apples = cart.find("apples")) ...
 //   for (const auto& [item, amount] : cart) ...
@@ -40,6 +40,7 @@
 #include <coterie/core/detail/scope_exit.hpp>
 #include <coterie/core/expected.hpp>
 #include <coterie/core/wire.hpp>
+#include <coterie/crdt/detail/amount.hpp>
 #include <coterie/crdt/detail/causal_value.hpp>
 #include <coterie/crdt/detail/change_function.hpp>
 #include <coterie/crdt/detail/count_shares.hpp>
@@ -52,6 +53,7 @@
 #include <coterie/crdt/detail/total_order.hpp>
 #include <coterie/crdt/error.hpp>
 #include <coterie/crdt/lattice.hpp>
+#include <coterie/crdt/pn_counter.hpp>
 #include <coterie/crdt/wire_type.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::crdt {
@@ -122,6 +124,32 @@ public:
             error = update_copy(r, key, f, *delta);
         }
         if (error.has_value()) delta = unexpected(*error);
+        return delta;
+    }
+
+    /// Adds to the counter of a key, as an `update` with `counter.increment(r, amount)` does. Returns: the same delta.
+    ///
+    /// Errors: those of that update. Complexity: logarithmic in the keys, and in the replicas that have counted under the
+    /// key. Like `update`, it is linear in these for the first count of `r`, near an overflow, and while the key has
+    /// counts that 0.1.0 or a replicator of 0.3.0 has stored.
+    expected<or_map, crdt_errc> increment(const Replica& r, const Key& key,
+                                          detail::amount amount = 1)
+        requires detail::shareable<Value>
+    {
+        expected<or_map, crdt_errc> delta;
+        if (!add_to_share(r, key, amount, amount.is_negative(), *delta))
+            delta = update(r, key, [&](Value& counter) { return counter.increment(r, amount); });
+        return delta;
+    }
+
+    /// Subtracts from the pn_counter of a key, in the same way.
+    expected<or_map, crdt_errc> decrement(const Replica& r, const Key& key,
+                                          detail::amount amount = 1)
+        requires std::same_as<Value, pn_counter<Replica>>
+    {
+        expected<or_map, crdt_errc> delta;
+        if (!add_to_share(r, key, amount, !amount.is_negative(), *delta))
+            delta = update(r, key, [&](Value& counter) { return counter.decrement(r, amount); });
         return delta;
     }
 
@@ -293,6 +321,11 @@ private:
     template <class F>
     std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
 
+    /// Adds to the share that `r` has under a key, and makes an empty map the delta. Returns: false, without a change,
+    /// if there is no single such share or the counter might refuse. `update` then decides.
+    bool add_to_share(const Replica& r, const Key& key, detail::amount amount, bool is_down,
+                      or_map& delta);
+
     /// Calls f while the map refuses changes, and merges what it returns. Returns: an error.
     template <class F>
     std::optional<crdt_errc> call(F& f, Value& value) {
@@ -460,6 +493,39 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
         replace(key, found, rows, *event, std::move(own), delta);
     }
     return std::nullopt;
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+bool or_map<Key, Value, Replica>::add_to_share(const Replica& r, const Key& key,
+                                               detail::amount amount, bool is_down, or_map& delta) {
+    const std::size_t side = is_down ? 1 : 0;
+    if (this->is_away() || !amount.is_exact() || side >= detail::counts_of<Value>) return false;
+    auto& keys = this->state_.store();
+    const auto found = keys.find_entry(key);
+    if (found == nullptr) return false;
+    value_store& shares = rows_type::edit(*found);
+    const auto* const own = shares.entries().only_share_of(r);
+    if (own == nullptr || !shares.entries().has_room_for(amount.magnitude())) return false;
+    const auto event = this->next_event(r);
+    if (!event.has_value()) return false;
+
+    auto counts = own->value().counts;
+    counts[side] += amount.magnitude();
+    auto& events = delta.state_.context;
+    events.insert(own->at);
+    events.insert(*event);
+    value_store& sent = delta.state_.store().start(key);
+    sent.insert(*event, {counts, {}});
+    if (auto* const log = this->log()) {
+        typename rows_type::taken_type taken;
+        taken.start(key).insert(own->at, own->value());
+        log->keep(std::move(taken));
+    }
+    auto change = keys.prepare(found, events, sent);
+    shares.overwrite(own, *event, {counts, {}});
+    this->know(*event);
+    change.is_complete = true;
+    return true;
 }
 
 template <sorted_key Key, lattice Value, causality::replica_name Replica>

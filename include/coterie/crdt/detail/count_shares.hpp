@@ -16,6 +16,7 @@
 // Source: Almeida, Shoker and Baquero, "Delta State Replicated Data Types", arXiv:1603.01529, section 7.4.
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <type_traits>
@@ -79,9 +80,55 @@ struct count_share {
     friend bool operator==(const count_share&, const count_share&) = default;
 };
 
+/// The rows of a counter's shares. They keep a bound of their counts, so that an increment can rule out an overflow
+/// without adding all shares. The bound does not fall when a share leaves.
+template <class Row, class KeyOf>
+class share_rows : public few_rows<Row, KeyOf> {
+    using rows = few_rows<Row, KeyOf>;
+
+public:
+    // NOLINTNEXTLINE(modernize-use-equals-default): value-initialisation would zero the inline buffers
+    constexpr share_rows() noexcept {}
+
+    /// Returns the share of a replica, or null if it has none or several.
+    template <class Replica>
+    [[nodiscard]] const Row* only_share_of(const Replica& r) const {
+        const auto is_earlier = [&r](const Row& x) { return x.at.replica < r; };
+        const std::size_t first = count_leading(*this, is_earlier);
+        const auto is_own = [&](std::size_t i) {
+            return i < this->size() && (*this)[i].at.replica == r;
+        };
+        return is_own(first) && !is_own(first + 1) ? &(*this)[first] : nullptr;
+    }
+    /// Returns true if no share carries a counter, and `n` surely fits 64 bits beside all shares.
+    [[nodiscard]] bool has_room_for(std::uint64_t n) const noexcept {
+        return std::bit_width(bound_ | n) + std::bit_width(this->size()) <= 64;
+    }
+
+    void insert(Row&& x) { rows::insert(noted(x)); }
+    void append(Row&& x) { rows::append(noted(x)); }
+    void overwrite(const Row* old, Row&& x) { this->data()[old - this->data()] = noted(x); }
+    void join(share_rows&& more) {
+        bound_ |= more.bound_;
+        rows::join(std::move(more));
+    }
+
+private:
+    Row&& noted(Row& x) noexcept {
+        for (const std::uint64_t count : x.value().counts) bound_ |= count;
+        if (x.value().carried.has_value()) bound_ = ~std::uint64_t{0};
+        return std::move(x);
+    }
+
+    std::uint64_t bound_ = 0;
+};
+
 /// The shares of a counter.
 template <shareable Value, replica_name Replica>
-using count_shares = dot_values<count_share<Value>, Replica>;
+using count_shares = dot_values<count_share<Value>, Replica, share_rows>;
+
+template <class Value, class Replica>
+inline constexpr std::size_t uncounted_bytes<count_shares<Value, Replica>> = sizeof(std::uint64_t);
 
 /// Merges into a counter those that some shares carry.
 template <shareable Value, replica_name Replica>

@@ -49,6 +49,10 @@ struct ignore_dot {
 template <class Store>
 concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
 
+/// The bytes of a store that a decoder does not count, so that what a release has stored still fits its limit of memory.
+template <class Store>
+inline constexpr std::size_t uncounted_bytes = 0;
+
 /// Rows sorted by a key, each key once, in one array: for where there are few. Its functions are those of sorted_rows,
 /// which is for many.
 template <class Row, class KeyOf>
@@ -151,6 +155,10 @@ public:
         entries_.insert(entry{d, std::move(value)});
     }
 
+    /// Puts a value in the place of one entry, and moves no other. Requires: the dots stay in order.
+    void overwrite(const entry* old, const dot<Replica>& d, held<V>&& value) {
+        entries_.overwrite(old, entry{d, std::move(value)});
+    }
     /// Puts a value in the place of the entries `old`, which may be this store. Requires: the dot is not there.
     void replace(const dot_values& old, const dot<Replica>& d, held<V>&& value) {
         if (old.entries_.size() == entries_.size()) {

@@ -492,8 +492,9 @@ public:
         keyed_stores stores;
         const std::size_t size = r.count();
         constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
-        (void)r.count_memory(
-            size, sizeof(entry) + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
+        constexpr std::size_t own = sizeof(entry) - uncounted_bytes<Store>;
+        (void)r.count_memory(size,
+                             own + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto name = r.value<Key>();
             row next = make_row(std::move(name), Store::decode(r, context, how...));

@@ -96,14 +96,14 @@ private:
     }
 
     /// Returns one share in the place of the own and the inherited ones, or none if there is nothing to fold.
-    template <class Share>
-    crdt::detail::dot_values<Share, replica_id> folded(
-        const crdt::detail::dot_values<Share, replica_id>& all, const auto& changed) {
+    template <class Counter>
+    crdt::detail::count_shares<Counter, replica_id> folded(
+        const crdt::detail::count_shares<Counter, replica_id>& all, const auto& changed) {
         const auto is_own = [this](const auto& e) { return e.at.replica == me_; };
         if (std::ranges::none_of(changed.entries(), is_own) ||
             next_.counter > causality::max_counter)
             return {};
-        Share sum;
+        crdt::detail::count_share<Counter> sum;
         std::vector<causality::dot<>> replaced;
         for (const auto& e : all.entries()) {
             if (!is_own(e) && !inherited_->contains(e.at.replica)) continue;
@@ -114,7 +114,7 @@ private:
             replaced.push_back(e.at);
         }
         if (replaced.size() < 2) return {};
-        crdt::detail::dot_values<Share, replica_id> result;
+        crdt::detail::count_shares<Counter, replica_id> result;
         result.insert(next_, std::move(sum));
         events_.insert(events_.end(), replaced.begin(), replaced.end());
         events_.push_back(next_);
