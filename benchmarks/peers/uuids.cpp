@@ -37,6 +37,7 @@ namespace {
 constexpr std::size_t samples = 1024;
 constexpr std::size_t text_size = 36;
 using text = std::array<char, text_size + 1>;  // libuuid reads and writes a null at the end.
+constexpr std::size_t cache_line = 64;
 
 struct ours {
     using uuid = coterie::id::uuid;
@@ -130,10 +131,14 @@ void measure_library(const std::string& name) {
     bench::measure_call((name + "/mint v4").c_str(), {}, [] { return Library::mint_v4(); });
     if constexpr (requires { Library::mint_v7(); })
         bench::measure_call((name + "/mint v7").c_str(), {}, [] { return Library::mint_v7(); });
-    measure_text<Library>(name + "/to_chars", [to = text()](const auto& s, std::size_t i) mutable {
-        Library::to_chars(s.ids[i], to);
-        benchmark::DoNotOptimize(to.data());
-    });
+    // The time of a wide store depends on its address. A text has an odd size, so these start at each byte of a cache line.
+    using texts = std::array<text, cache_line>;
+    measure_text<Library>(name + "/to_chars",
+                          [all = texts()](const auto& s, std::size_t i) mutable {
+                              text& to = all[i % cache_line];
+                              Library::to_chars(s.ids[i], to);
+                              benchmark::DoNotOptimize(to.data());
+                          });
     measure_text<Library>(name + "/parse",
                           [id = typename Library::uuid()](const auto& s, std::size_t i) mutable {
                               benchmark::DoNotOptimize(Library::parse(s.texts[i], id));
