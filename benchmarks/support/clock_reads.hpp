@@ -22,6 +22,8 @@ timespec read_clock() {
     return now;
 }
 
+inline timespec read_coarse_clock() { return read_clock<CLOCK_REALTIME_COARSE>(); }
+
 /// The least work of a generator or a clock that threads share.
 template <clockid_t Which = CLOCK_REALTIME>
 std::uint64_t read_clock_and_exchange(std::atomic<std::uint64_t>& word) {
