@@ -229,9 +229,10 @@ const bool registered = [] {
     add("copies, 1,024 at a time", "commits, 1,024 at a time", 1'024, 3);
     bench::measure("commits, 64 calls at a time", "copies, 64 at a time",
                    [](auto& state) { commit_one_by_one(state, 64); });
-    bench::measure("copies of 100 letters, 64 at a time", "",
+    bench::measure("copies of a std::string, 64 at a time", "",
                    [](auto& state) { copy_plainly<std::string>(state, 64); });
-    bench::measure("commits of 100 letters, 64 at a time", "copies of 100 letters, 64 at a time",
+    bench::measure("commits of a std::string, 64 at a time",
+                   "copies of a std::string, 64 at a time",
                    [](auto& state) { commit<std::string>(state, 64); });
     // 10 ms of a second are 1 % of a core.
     bench::measure("1 s of 10,000 idle groups", "", be_idle)->Unit(benchmark::kMillisecond);

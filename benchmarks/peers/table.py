@@ -39,9 +39,10 @@ from tools.bench_results import MISSED, NANOSECONDS, machine  # noqa: E402
 
 T = TypeVar("T")
 
-# The name of a benchmark of consensus_bench, its commands in a batch, and the bytes of a command.
-RAFT_LOADS = (("commits, 1 at a time", 1, 16), ("commits, 64 at a time", 64, 16),
-              ("commits, 1,024 at a time", 1024, 16), ("commits of 100 letters, 64 at a time", 64, 100))
+# The name of a benchmark of consensus_bench, its commands in a batch, and the type and the bytes of our command.
+RAFT_LOADS = (("commits, 1 at a time", 1, "plain struct", 16), ("commits, 64 at a time", 64, "plain struct", 16),
+              ("commits, 1,024 at a time", 1024, "plain struct", 16),
+              ("commits of a std::string, 64 at a time", 64, "std::string", 100))
 UUID_LIBRARIES = {"Boost.UUID": "CMake found no Boost with from_chars; ./dev installs one with micromamba",
                   "libuuid": "CMake did not find it (uuid-dev, pkg-config)"}
 # Requests of redis-benchmark for each of Bench.seconds. So many SETs exceed the 64 MiB between two snapshots of kv.
@@ -148,13 +149,13 @@ class Bench:
         if not self.has("etcd's Raft core", ["consensus_bench", "etcd_raft"], []):
             return
         seconds = self.seconds / 5
-        for name, batch, payload in RAFT_LOADS:
+        for name, batch, command, payload in RAFT_LOADS:
             ours, theirs = self.in_turn(
                 lambda: self.google_benchmark("consensus_bench", f"--benchmark_filter=^{name}$",
                                               f"--benchmark_min_time={seconds}")[0],
                 lambda: json.loads(output_of(self.program("etcd_raft"), f"-batch={batch}", f"-payload={payload}",
                                              f"-seconds={seconds}")))
-            row = Row(f"Raft core: an entry of {payload} bytes on 3 nodes, batches of {batch:,}",
+            row = Row(f"Raft core: a {command} of {payload} bytes on 3 nodes, batches of {batch:,}",
                       f"etcd/raft {theirs['version']}", "ns")
             yield row, 1e9 / ours["commits"], theirs["ns"]
 
