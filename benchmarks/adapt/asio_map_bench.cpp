@@ -2,6 +2,7 @@
 
 // Writes to a replicated map of three nodes over loopback, each with a logged_store on a store_thread. The default
 // waits for two syncs. It is measured beside a write that asks for them by `dw`, and beside one that waits for none.
+// The default and the last one are measured over datagrams, and over streams.
 // The stores are in the temporary folder, so TMPDIR chooses the disk.
 
 #include <chrono>
@@ -18,6 +19,7 @@
 #include <coterie/adapt/asio_host_options.hpp>
 #include <coterie/adapt/posix_files.hpp>
 #include <coterie/adapt/store_thread.hpp>
+#include <coterie/core/channel.hpp>
 #include <coterie/core/hosted.hpp>
 #include <coterie/placement/hash_ring.hpp>
 #include <coterie/replication/basic_coordinator.hpp>
@@ -38,14 +40,16 @@ using text_store = replication::logged_store<std::uint64_t, text_value, adapt::p
 
 class durable_cluster {
 public:
-    durable_cluster() {
+    explicit durable_cluster(channel via) {
+        const replication::replicated_map_options how{.requests = {.via = via},
+                                                      .copies = {.via = via}};
         const auto ring = placement::hash_ring::make({{.name = "a"}, {.name = "b"}, {.name = "c"}});
         for (const char* name : {"a", "b", "c"}) {
             const adapt::asio_host_options options{
                 .name = name, .cluster = "benchmark", .listen = "127.0.0.1:0"};
             adapt::asio_host& node =
                 *nodes_.emplace_back(adapt::asio_host::open(io_, options).value());
-            map_ = node.add("map", text_map(node, ring.value())).value();
+            map_ = node.add("map", text_map(node, ring.value(), how)).value();
             const std::string directory = (folder_.path() / name).string();
             map_->on_event(
                 adapt::store_thread(*map_, node.executor(),
@@ -78,9 +82,10 @@ private:
 };
 
 void measure_writes(const std::string& name, const bench::beside& floor,
-                    const replication::write_options& how, int in_flight) {
-    bench::measure_waiting(name.c_str(), floor, [how, in_flight](benchmark::State& state) {
-        durable_cluster cluster;
+                    const replication::write_options& how, int in_flight,
+                    channel via = channel::datagram) {
+    bench::measure_waiting(name.c_str(), floor, [how, in_flight, via](benchmark::State& state) {
+        durable_cluster cluster(via);
         for ([[maybe_unused]] auto iteration : state) cluster.write(how, in_flight);
         cluster.write(how, 1);
     });
@@ -94,6 +99,10 @@ void measure_writes(const std::string& name, const bench::beside& floor,
         measure_writes("map_write" + suffix, bench::at_most(with_dw.c_str(), 1.18), {}, in_flight);
         measure_writes("map_write_unsynced" + suffix, with_dw.c_str(), {.is_durable = false},
                        in_flight);
+        measure_writes("map_write_stream" + suffix, with_dw.c_str(), {}, in_flight,
+                       channel::stream);
+        measure_writes("map_write_stream_unsynced" + suffix, with_dw.c_str(), {.is_durable = false},
+                       in_flight, channel::stream);
     }
     return true;
 }();

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include <coterie/core/callback.hpp>
+#include <coterie/core/channel.hpp>
 #include <coterie/core/clock.hpp>
 #include <coterie/core/host.hpp>
 #include <coterie/core/peer_wait.hpp>
@@ -49,10 +50,12 @@ public:
     /// Counts over all runs, which show that the checks have had something to check.
     static inline std::map<std::string, std::uint64_t> tally;
 
-    explicit operated_map(sim::trial& run, bool has_permanent_faults = false)
+    explicit operated_map(sim::trial& run, bool has_permanent_faults = false,
+                          channel via = channel::datagram)
         : run_(run),
           random_(run.world.seed(), "requests"),
-          has_permanent_faults_(has_permanent_faults) {}
+          has_permanent_faults_(has_permanent_faults),
+          via_(via) {}
 
     /// Returns the number of acknowledged writes.
     std::uint64_t play() {
@@ -174,6 +177,8 @@ private:
         supervise(node);
         replication::clustered_map_options chosen;
         chosen.members.contacts = run_.operators.members();
+        chosen.map.requests.via = via_;
+        chosen.map.copies.via = via_;
         chosen.map.copies.is_restored = restored_.contains(node.name());
         if (run_.operators.is_upgraded(node.name())) {
             chosen.map.copies.page = 16;
@@ -328,6 +333,7 @@ private:
     std::set<std::uint64_t> leaving_boots_;
     rng random_;
     bool has_permanent_faults_;
+    channel via_;
     std::optional<steady_time> first_fault_at_;
     bool has_lost_two_ = false;
     std::set<std::string> early_keys_;   // Their writes began before `first_fault_at_`.
