@@ -4,6 +4,7 @@
 // To try more storms: kv_slow_tests "[.sweep]".
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -529,6 +530,43 @@ TEST_CASE("the last SET or DEL stays, whatever the clocks say", "[engine_dynamo]
         if (i % 3 != 0) continue;
         REQUIRE(all.reply_to(i % 5, {"DEL", key}) == integer(1));
         REQUIRE(all.reply_to((i + 2) % 5, {"GET", key}) == "$-1\r\n");
+    }
+}
+
+TEST_CASE(
+    "the only node of a ring follows its commands from before a restart with an earlier clock",
+    "[engine_dynamo]") {
+    const std::vector<words> changes{{"SET", "key", "7"},
+                                     {"INCR", "key"},
+                                     {"DEL", "key"},
+                                     {"EXPIRE", "key", "100000000"},
+                                     {"SET", "key", "40", "EX", "100000000"}};
+    for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+        INFO("seed " << seed);
+        cluster one(seed, 1);
+        rng random(seed, "commands");
+        one.world.run_for(3s);
+        one.is_new = false;
+        std::optional<std::int64_t> value;
+        for (int step = 0; step < 100; ++step) {
+            if (bernoulli(random, 0.2)) {
+                // Small steps end between the timestamps of one key, or on one of them.
+                const std::array<std::chrono::milliseconds, 4> steps{10ms, 600ms, 1min, 240h};
+                one.world.crash(0);
+                one.world.step_clock(0, -steps[uniform_below(random, steps.size())]);
+                one.world.restart(0);
+                one.world.run_for(5ms);
+            }
+            const words& change = changes[uniform_below(random, changes.size())];
+            const std::string reply = one.reply_to(0, change);
+            const bool replaces = change[0] == "SET" || change[0] == "DEL";
+            if (replaces) REQUIRE_FALSE(is_error(reply));
+            if (change[0] == "SET") value = std::stoll(change[2]);
+            if (change[0] == "DEL") value.reset();
+            if (change[0] == "INCR" && !is_surely_not(reply)) value = value.value_or(0) + 1;
+            REQUIRE(one.reply_to(0, {"GET", "key"}) ==
+                    (value.has_value() ? bulk(std::to_string(*value)) : "$-1\r\n"));
+        }
     }
 }
 

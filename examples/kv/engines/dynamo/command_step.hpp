@@ -113,8 +113,11 @@ inline std::optional<std::int64_t> command_time(const coterie::host& node,
 /// A SET or a DEL is later than all that has ended, whatever the clocks say. Other changes carry what they are made on.
 inline coterie::replication::write_options how_to_write(const dynamo_engine_options& o,
                                                         const entry_update& u) {
+    // The only node of a ring needs no read first. Its replica refuses a write that an entry from before a step of the
+    // clock would hide, and the map then reads that entry and writes again.
+    const bool reads_first = o.nodes.size() > 1 && o.r + o.w > o.n;
     return {.w = o.w,
-            .is_atomic = u.what == entry_update::kind::replace && o.r + o.w > o.n,
+            .is_atomic = u.what == entry_update::kind::replace && reads_first,
             .is_durable = o.syncs};
 }
 
