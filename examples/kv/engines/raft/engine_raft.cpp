@@ -466,6 +466,8 @@ private:
                 auto found = submitted_.extract(e.number);
                 std::size_t begin = 0;
                 if (!found) break;  // clients were told that it takes too long
+                // Each reply takes a system call, and the disk can sync the waiting writes meanwhile.
+                if (!writes_.empty() && !will_send_) send();
                 for (request& r : found.mapped()) {
                     const std::size_t end = begin + r.count;
                     if (e.what == e.lost) {
