@@ -41,7 +41,7 @@ namespace coterie::inline COTERIE_DETAIL_ABI::consensus {
 /// The next bytes of a backup. The backup is all of its parts, one after another.
 struct backup_part {
     std::uint64_t number = 0;      ///< of the backup, for `continue_backup`
-    std::vector<std::byte> bytes;  ///< about 256 KiB; up to 4 MiB if writes have piled up
+    std::vector<std::byte> bytes;  ///< about 256 KiB; up to 4 MiB if rows or writes have piled up
     std::uint64_t offset = 0;      ///< the bytes of all earlier parts
     bool is_last = false;
     std::uint64_t index = 0;  ///< in the last part: the last entry that the backup contains
@@ -141,21 +141,24 @@ private:
         if (r.raft_.members().version != end_.cluster_version)
             return fail(backup_errc::interrupted);
         if (waiting() >= most_part_bytes) return;
-        if (now >= step_at_) {
+        if (now >= step_at_ && r.disk_.has_prefetched(prefetch_)) {
             step_at_ = saturating_add(now, this->step_interval);
-            if (r.disk_.has_prefetched(prefetch_)) scan_step(r);
+            scan_step(r);
         }
-        this->wake_at = step_at_;
+        this->wake_at = std::max(step_at_, saturating_add(now, scan_poll_interval));
     }
 
     void scan_step(R& r) {
         state_store& store = *r.machine_.store();
-        const bool has_more = rows_.scan(store, this->step_bytes);
+        const bool does_reader_keep_up = waiting() < part_bytes;
+        const bool has_more = rows_.scan(store, next_step_bytes_);
         scanned_until_ = rows_.end();
         // A scan that has failed ends early, and must not pass for the whole state.
         if (!store.failure().empty()) return fail(backup_errc::node_stopped);
         if (has_more) {
-            store.prefetch(rows_.cursor(), this->step_bytes);
+            // Rows that pile up become one large part, and building that would pause the node.
+            next_step_bytes_ = does_reader_keep_up ? scan_bytes : this->step_bytes;
+            store.prefetch(rows_.cursor(), next_step_bytes_);
             prefetch_ = r.disk_.last_prefetch(r);
             return;
         }
@@ -209,6 +212,7 @@ private:
     std::uint64_t scanned_until_ = 0;  // All later bytes of `rows_` are writes.
     std::size_t most_waiting_ = 0;
     std::uint64_t prefetch_ = 0;
+    std::size_t next_step_bytes_ = replica_task<R>::step_bytes;
     std::vector<std::byte> encoding_;  // of a state in memory
     std::size_t encoded_ = 0;          // So many of its bytes are in frames.
     std::uint64_t sent_ = 0;

@@ -101,7 +101,7 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     };
     const bool wants_rows =
         !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(limits);
-    const std::size_t bytes = std::min(options.snapshot_part_bytes, slice_bytes);
+    const std::size_t bytes = std::min(options.snapshot_part_bytes, scan_bytes);
     state_store& store = store_of(r);
     if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
         o.prefetch = 0;
@@ -119,7 +119,7 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     }
     o.window.fill(o.rows.end(), now, limits, send);
     if (!o.rows.is_finished() && o.window.has_room(limits))
-        wake_at_ = saturating_add(now, poll_interval);
+        wake_at_ = saturating_add(now, scan_poll_interval);
     o.window.probe(p.heard_at, now, limits, send);
     return true;
 }

@@ -10,6 +10,7 @@
 // The stream is a sequence of frames: see docs/formats.md.
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -31,6 +32,10 @@ enum class frame_kind : std::uint8_t {
     end = 2
 };
 inline constexpr std::size_t frame_head_bytes = 13;  // the kind, the size and a checksum
+/// One step of a scan reads so many bytes of rows, which pauses the node for about a millisecond.
+inline constexpr std::size_t scan_bytes = std::size_t{256} << 10;
+/// A scan asks so often whether the rows of its next step have been prefetched.
+inline constexpr std::chrono::microseconds scan_poll_interval{250};
 
 class row_sender {
 public:
