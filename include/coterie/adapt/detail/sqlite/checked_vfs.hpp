@@ -15,6 +15,7 @@
 #include <string>
 
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
+#include <coterie/adapt/detail/sqlite/read_ahead.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -29,6 +30,7 @@ public:
     [[nodiscard]] const char* name() const noexcept { return name_.c_str(); }
     [[nodiscard]] const char* name_below() const noexcept { return below_->zName; }
     [[nodiscard]] page_checksums& checksums() noexcept { return checksums_; }
+    [[nodiscard]] read_ahead& ahead() noexcept { return ahead_; }
 
     /// Takes the exclusive lock of the layer below on a database of this layer. Returns: SQLite's code.
     static int lock_until_close(sqlite3_file* file) noexcept {
@@ -44,6 +46,7 @@ private:
     struct alignas(8) open_file {
         sqlite3_file base;
         page_checksums* checksums;
+        read_ahead* ahead;
         bool is_log;
         bool has_lock = false;
     };
@@ -70,6 +73,7 @@ private:
 
     static int open(sqlite3_vfs* vfs, const char* name, sqlite3_file* file, int flags, int* got);
     static int read(sqlite3_file* file, void* into, int size, sqlite3_int64 offset) noexcept {
+        if (!of(file).is_log) of(file).ahead->before_read(offset, size);
         return of(file).checksums->read(
             *file_below(file), of(file).is_log,
             {static_cast<std::byte*>(into), static_cast<std::size_t>(size)}, offset);
@@ -91,6 +95,7 @@ private:
     std::string name_ = "coterie " + std::to_string(reinterpret_cast<std::uintptr_t>(this));
     sqlite3_vfs vfs_{};
     page_checksums checksums_;
+    read_ahead ahead_;
 };
 
 inline checked_vfs::checked_vfs(sqlite3_vfs& below) : below_(&below) {
@@ -148,6 +153,7 @@ inline int checked_vfs::open(sqlite3_vfs* vfs, const char* name, sqlite3_file* f
         return below->xOpen(below, name, file, flags, got);
     ::new (file) open_file{.base = {nullptr},
                            .checksums = &of(vfs).checksums_,
+                           .ahead = &of(vfs).ahead_,
                            .is_log = (flags & SQLITE_OPEN_WAL) != 0};
     const int result = below->xOpen(below, name, file_below(file), flags, got);
     // SQLite closes a file that has methods, also after a failure.

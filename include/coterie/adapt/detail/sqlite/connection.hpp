@@ -34,6 +34,7 @@
 
 #include <coterie/adapt/detail/sqlite/checked_vfs.hpp>
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
+#include <coterie/adapt/detail/sqlite/read_ahead.hpp>
 
 namespace coterie::inline COTERIE_DETAIL_ABI::adapt::detail {
 
@@ -84,9 +85,10 @@ public:
     }
 
     [[nodiscard]] sqlite3* get() const noexcept { return db_; }
-    /// Returns the name of the file layer below the checksums. Requires: `open` has succeeded, as for the next three.
+    /// Returns the name of the file layer below the checksums. Requires: `open` has succeeded, as for the next four.
     [[nodiscard]] const char* vfs() const noexcept { return vfs_->name_below(); }
     [[nodiscard]] page_checksums& checksums() const noexcept { return vfs_->checksums(); }
+    [[nodiscard]] read_ahead& ahead() const noexcept { return vfs_->ahead(); }
     /// Returns the file as its file layer has it.
     [[nodiscard]] sqlite3_file* file() const noexcept { return file_of(SQLITE_FCNTL_FILE_POINTER); }
     /// Returns the write-ahead log, or null while SQLite has none open.

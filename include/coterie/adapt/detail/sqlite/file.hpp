@@ -24,6 +24,7 @@
 #include <coterie/adapt/detail/sqlite/connection.hpp>
 #include <coterie/adapt/detail/sqlite/log_format.hpp>
 #include <coterie/adapt/detail/sqlite/page_checksums.hpp>
+#include <coterie/adapt/detail/sqlite/read_ahead.hpp>
 #include <coterie/adapt/detail/sqlite/statement.hpp>
 #include <coterie/adapt/sqlite_error.hpp>
 #include <coterie/core/expected.hpp>
@@ -96,6 +97,7 @@ public:
     /// Runs a check such as "PRAGMA quick_check(1)". Complexity: linear in the file.
     outcome run_check(const char* pragma) const;
     [[nodiscard]] page_checksums& checksums() noexcept { return connection_.checksums(); }
+    [[nodiscard]] read_ahead& ahead() const noexcept { return connection_.ahead(); }
 
     /// Returns where the log ends. That is unknown before the first commit or checkpoint.
     [[nodiscard]] std::optional<std::int64_t> log_end() const noexcept { return log_end_; }

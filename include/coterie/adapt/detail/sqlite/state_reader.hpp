@@ -41,7 +41,9 @@ private:
         const auto visit = [&](std::string_view row, std::string_view value) {
             return std::exchange(visited, visited + row.size() + value.size()) < bytes;
         };
+        file.file().ahead().begin_scan(file.file().path());
         file.scan(key, visit);
+        file.file().ahead().end_scan();
     }
 
     std::unique_ptr<state_rows> file_;  // Only the jobs use it.
