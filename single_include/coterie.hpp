@@ -3807,6 +3807,13 @@ public:
         return n;
     }
 
+    std::uint64_t increment(const Replica& r, std::uint64_t most) {
+        if (const std::size_t i = find(r); i != size())
+            return counters_[i] < most ? ++counters_[i] : 0;
+        insert(r, 1);
+        return 1;
+    }
+
     void erase(const Replica& r) {
         const std::size_t i = find(r);
         if (i == size()) return;
@@ -3955,10 +3962,22 @@ private:
         counter_table merged;
         merged.replicas_.reserve(size() + other.size());
         merged.counters_.reserve(size() + other.size());
+
+        constexpr bool moves_names =
+            !std::is_trivially_copyable_v<Replica> && std::is_nothrow_move_assignable_v<Replica>;
+        std::vector<std::size_t> own_places;
+        if (moves_names) own_places.reserve(size());
         for_each_pair(*this, other, [&](const Replica& r, std::uint64_t a, std::uint64_t b) {
-            merged.append(r, std::max(a, b));
+            if (moves_names && a != 0) {
+                own_places.push_back(merged.size());
+                merged.append(Replica(), std::max(a, b));
+            } else {
+                merged.append(r, std::max(a, b));
+            }
             return true;
         });
+        for (std::size_t i = 0; i < own_places.size(); ++i)
+            merged.replicas_[own_places[i]] = std::move(replicas_[i]);
         *this = std::move(merged);
     }
 
@@ -4152,6 +4171,8 @@ public:
 
 private:
     friend struct codec<version_vector>;
+    template <replica_name>
+    friend class vector_clock;
 
     struct cursor {
         const detail::counter_table<Replica>* table;
@@ -6197,10 +6218,9 @@ public:
         : events_(counters) {}
 
     expected<dot<Replica>, causality_errc> increment(const Replica& r) {
-        const std::uint64_t counter = events_.at(r);
-        if (counter >= max_counter) return unexpected(causality_errc::counter_exhausted);
-        events_.raise(r, counter + 1);
-        return dot<Replica>{r, counter + 1};
+        const std::uint64_t counter = events_.seen_.increment(r, max_counter);
+        if (counter == 0) return unexpected(causality_errc::counter_exhausted);
+        return dot<Replica>{r, counter};
     }
 
     void merge(const vector_clock& other) { events_.merge(other.events_); }
@@ -12784,6 +12804,9 @@ struct ignore_dot {
 template <class Store>
 concept shared_by_maps = requires { requires Store::is_shared_by_maps; };
 
+template <class Store>
+inline constexpr std::size_t uncounted_bytes = 0;
+
 template <class Row, class KeyOf>
 class few_rows : public coterie::detail::small_vector<Row, 1> {
     using array = coterie::detail::small_vector<Row, 1>;
@@ -12877,6 +12900,10 @@ public:
 
     void insert(const dot<Replica>& d, held<V> value) {
         entries_.insert(entry{d, std::move(value)});
+    }
+
+    void overwrite(const entry* old, const dot<Replica>& d, held<V>&& value) {
+        entries_.overwrite(old, entry{d, std::move(value)});
     }
 
     void replace(const dot_values& old, const dot<Replica>& d, held<V>&& value) {
@@ -14993,8 +15020,51 @@ struct count_share {
     friend bool operator==(const count_share&, const count_share&) = default;
 };
 
+template <class Row, class KeyOf>
+class share_rows : public few_rows<Row, KeyOf> {
+    using rows = few_rows<Row, KeyOf>;
+
+public:
+
+    constexpr share_rows() noexcept {}
+
+    template <class Replica>
+    [[nodiscard]] const Row* only_share_of(const Replica& r) const {
+        const auto is_earlier = [&r](const Row& x) { return x.at.replica < r; };
+        const std::size_t first = count_leading(*this, is_earlier);
+        const auto is_own = [&](std::size_t i) {
+            return i < this->size() && (*this)[i].at.replica == r;
+        };
+        return is_own(first) && !is_own(first + 1) ? &(*this)[first] : nullptr;
+    }
+
+    [[nodiscard]] bool has_room_for(std::uint64_t n) const noexcept {
+        return std::bit_width(bound_ | n) + std::bit_width(this->size()) <= 64;
+    }
+
+    void insert(Row&& x) { rows::insert(noted(x)); }
+    void append(Row&& x) { rows::append(noted(x)); }
+    void overwrite(const Row* old, Row&& x) { this->data()[old - this->data()] = noted(x); }
+    void join(share_rows&& more) {
+        bound_ |= more.bound_;
+        rows::join(std::move(more));
+    }
+
+private:
+    Row&& noted(Row& x) noexcept {
+        for (const std::uint64_t count : x.value().counts) bound_ |= count;
+        if (x.value().carried.has_value()) bound_ = ~std::uint64_t{0};
+        return std::move(x);
+    }
+
+    std::uint64_t bound_ = 0;
+};
+
 template <shareable Value, replica_name Replica>
-using count_shares = dot_values<count_share<Value>, Replica>;
+using count_shares = dot_values<count_share<Value>, Replica, share_rows>;
+
+template <class Value, class Replica>
+inline constexpr std::size_t uncounted_bytes<count_shares<Value, Replica>> = sizeof(std::uint64_t);
 
 template <shareable Value, replica_name Replica>
 void merge_carried(const count_shares<Value, Replica>& shares, Value& counter) {
@@ -16748,8 +16818,9 @@ public:
         keyed_stores stores;
         const std::size_t size = r.count();
         constexpr std::size_t shared = shared_by_maps<Store> ? sizeof(Store) + sizeof(void*) : 0;
-        (void)r.count_memory(
-            size, sizeof(entry) + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
+        constexpr std::size_t own = sizeof(entry) - uncounted_bytes<Store>;
+        (void)r.count_memory(size,
+                             own + coterie::detail::held_bytes<Key> + shared + 4 * sizeof(void*));
         for (std::size_t i = 0; i < size && r.ok(); ++i) {
             auto name = r.value<Key>();
             row next = make_row(std::move(name), Store::decode(r, context, how...));
@@ -16887,6 +16958,26 @@ public:
             error = update_copy(r, key, f, *delta);
         }
         if (error.has_value()) delta = unexpected(*error);
+        return delta;
+    }
+
+    expected<or_map, crdt_errc> increment(const Replica& r, const Key& key,
+                                          detail::amount amount = 1)
+        requires detail::shareable<Value>
+    {
+        expected<or_map, crdt_errc> delta;
+        if (!add_to_share(r, key, amount, amount.is_negative(), *delta))
+            delta = update(r, key, [&](Value& counter) { return counter.increment(r, amount); });
+        return delta;
+    }
+
+    expected<or_map, crdt_errc> decrement(const Replica& r, const Key& key,
+                                          detail::amount amount = 1)
+        requires std::same_as<Value, pn_counter<Replica>>
+    {
+        expected<or_map, crdt_errc> delta;
+        if (!add_to_share(r, key, amount, !amount.is_negative(), *delta))
+            delta = update(r, key, [&](Value& counter) { return counter.decrement(r, amount); });
         return delta;
     }
 
@@ -17033,6 +17124,9 @@ private:
     std::optional<crdt_errc> update_lent(const Replica& r, const Key& key, F& f, or_map& delta);
     template <class F>
     std::optional<crdt_errc> update_copy(const Replica& r, const Key& key, F& f, or_map& delta);
+
+    bool add_to_share(const Replica& r, const Key& key, detail::amount amount, bool is_down,
+                      or_map& delta);
 
     template <class F>
     std::optional<crdt_errc> call(F& f, Value& value) {
@@ -17189,6 +17283,39 @@ std::optional<crdt_errc> or_map<Key, Value, Replica>::update_copy(const Replica&
         replace(key, found, rows, *event, std::move(own), delta);
     }
     return std::nullopt;
+}
+
+template <sorted_key Key, lattice Value, causality::replica_name Replica>
+bool or_map<Key, Value, Replica>::add_to_share(const Replica& r, const Key& key,
+                                               detail::amount amount, bool is_down, or_map& delta) {
+    const std::size_t side = is_down ? 1 : 0;
+    if (this->is_away() || !amount.is_exact() || side >= detail::counts_of<Value>) return false;
+    auto& keys = this->state_.store();
+    const auto found = keys.find_entry(key);
+    if (found == nullptr) return false;
+    value_store& shares = rows_type::edit(*found);
+    const auto* const own = shares.entries().only_share_of(r);
+    if (own == nullptr || !shares.entries().has_room_for(amount.magnitude())) return false;
+    const auto event = this->next_event(r);
+    if (!event.has_value()) return false;
+
+    auto counts = own->value().counts;
+    counts[side] += amount.magnitude();
+    auto& events = delta.state_.context;
+    events.insert(own->at);
+    events.insert(*event);
+    value_store& sent = delta.state_.store().start(key);
+    sent.insert(*event, {counts, {}});
+    if (auto* const log = this->log()) {
+        typename rows_type::taken_type taken;
+        taken.start(key).insert(own->at, own->value());
+        log->keep(std::move(taken));
+    }
+    auto change = keys.prepare(found, events, sent);
+    shares.overwrite(own, *event, {counts, {}});
+    this->know(*event);
+    change.is_complete = true;
+    return true;
 }
 
 template <sorted_key Key, lattice Value, causality::replica_name Replica>
@@ -17838,6 +17965,10 @@ private:
         std::is_trivially_copyable_v<T> && sizeof(T) <= 8 ? 64 : 16;
     static_assert(most_without_index < dot_block<T>::least_with_holes);
 
+    static constexpr std::size_t room_for(std::size_t rows) {
+        return std::max<std::size_t>(rows + std::min<std::size_t>(rows / 2, 256), 4);
+    }
+
     [[nodiscard]] std::uint64_t hash(const T& x) const {
         return index_.is_built() ? coterie::detail::hash_in_table(index_.key(), x) : 0;
     }
@@ -17932,7 +18063,7 @@ private:
     }
 
     void trim() {
-        if (index_.bytes() / (4 * sizeof(row)) <= rows() + 8) return;
+        if (index_.bytes() / (4 * sizeof(row)) <= room_for(rows()) + 8) return;
         columns_.compact();
         index_ = {};
         doubles_ = {};
@@ -17942,7 +18073,7 @@ private:
 
     [[gnu::noinline, gnu::flatten]] void build_index() {
         dot_table built;
-        built.index_.reset(std::max<std::size_t>(rows(), 4));
+        built.index_.reset(room_for(rows()));
         add_to_index(built, [this](auto&& f) { columns_.for_each_row_in_memory(f); });
         index_ = std::move(built.index_);
         doubles_ = std::move(built.doubles_);
@@ -19074,14 +19205,8 @@ inline constexpr auto hex_0_to_15 =
 
 #ifdef __AVX2__
 
-template <std::size_t Low, std::size_t High>
-COTERIE_DETAIL_AVX2 u8x32 spread_uuid(u8x32 digits) noexcept {
-    static constexpr auto places = make_table<std::uint8_t>(
-        [](std::size_t i) { return (i < 16 ? uuid_spread<Low> : uuid_spread<High>)[i % 16]; });
-    static constexpr auto hyphens = make_table<std::uint8_t>(
-        [](std::size_t i) { return (i < 16 ? uuid_hyphens<Low> : uuid_hyphens<High>)[i % 16]; });
-    return vpshufb(digits, read<u8x32>(places.data())) | read<u8x32>(hyphens.data());
-}
+inline constexpr auto uuid_inner_spread = make_table<std::uint8_t>(
+    [](std::size_t i) { return (i < 16 ? uuid_spread<2> : uuid_spread<18>)[i % 16]; });
 
 COTERIE_DETAIL_AVX2 u16x16 vpmovzxbw(u64x2 bytes) noexcept {
     u16x16 out;
@@ -19093,10 +19218,12 @@ COTERIE_DETAIL_AVX2 void write_uuid_inline(bits128 bits, char* out) noexcept {
     const u16x16 bytes = vpmovzxbw(u64x2{bits.high, bits.low});
     const auto values = reinterpret_cast<u8x32>((bytes | bytes << 4) & 0x0F0F);
     const u8x32 digits = vpshufb(read<u8x32>(hex_0_to_15.data()), values);
+    const u8x32 inner = vpshufb(digits, read<u8x32>(uuid_inner_spread.data())) |
+                        read<u8x32>(uuid_hyphens<2>.data());
 
-    const u8x32 inner = spread_uuid<2, 18>(digits);
+    std::memcpy(out, hex_pairs[bits.high >> 56].data(), 2);
     std::memcpy(out + 2, &inner, sizeof(inner));
-    write_halves(spread_uuid<0, uuid_last>(digits), out, out + uuid_last);
+    std::memcpy(out + 34, hex_pairs[bits.low & 0xFF].data(), 2);
 }
 
 #else
@@ -47331,7 +47458,7 @@ private:
     host_network& net_;
     timer_id alarm_;
     std::map<const group_commit*, timer_id> writes_;
-    std::map<trace::node_id, peer_state> peers_;
+    std::unordered_map<trace::node_id, peer_state> peers_;
     std::uint64_t streams_ = 0;
     bool must_start_again_ = false;
 
@@ -52509,6 +52636,10 @@ enum class frame_kind : std::uint8_t {
     end = 2
 };
 inline constexpr std::size_t frame_head_bytes = 13;
+
+inline constexpr std::size_t scan_bytes = std::size_t{256} << 10;
+
+inline constexpr std::chrono::microseconds scan_poll_interval{250};
 
 class row_sender {
 public:
@@ -60998,21 +61129,24 @@ private:
         if (r.raft_.members().version != end_.cluster_version)
             return fail(backup_errc::interrupted);
         if (waiting() >= most_part_bytes) return;
-        if (now >= step_at_) {
+        if (now >= step_at_ && r.disk_.has_prefetched(prefetch_)) {
             step_at_ = saturating_add(now, this->step_interval);
-            if (r.disk_.has_prefetched(prefetch_)) scan_step(r);
+            scan_step(r);
         }
-        this->wake_at = step_at_;
+        this->wake_at = std::max(step_at_, saturating_add(now, scan_poll_interval));
     }
 
     void scan_step(R& r) {
         state_store& store = *r.machine_.store();
-        const bool has_more = rows_.scan(store, this->step_bytes);
+        const bool does_reader_keep_up = waiting() < part_bytes;
+        const bool has_more = rows_.scan(store, next_step_bytes_);
         scanned_until_ = rows_.end();
 
         if (!store.failure().empty()) return fail(backup_errc::node_stopped);
         if (has_more) {
-            store.prefetch(rows_.cursor(), this->step_bytes);
+
+            next_step_bytes_ = does_reader_keep_up ? scan_bytes : this->step_bytes;
+            store.prefetch(rows_.cursor(), next_step_bytes_);
             prefetch_ = r.disk_.last_prefetch(r);
             return;
         }
@@ -61065,6 +61199,7 @@ private:
     std::uint64_t scanned_until_ = 0;
     std::size_t most_waiting_ = 0;
     std::uint64_t prefetch_ = 0;
+    std::size_t next_step_bytes_ = replica_task<R>::step_bytes;
     std::vector<std::byte> encoding_;
     std::size_t encoded_ = 0;
     std::uint64_t sent_ = 0;
@@ -62047,7 +62182,7 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     };
     const bool wants_rows =
         !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(limits);
-    const std::size_t bytes = std::min(options.snapshot_part_bytes, slice_bytes);
+    const std::size_t bytes = std::min(options.snapshot_part_bytes, scan_bytes);
     state_store& store = store_of(r);
     if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
         o.prefetch = 0;
@@ -62065,7 +62200,7 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     }
     o.window.fill(o.rows.end(), now, limits, send);
     if (!o.rows.is_finished() && o.window.has_room(limits))
-        wake_at_ = saturating_add(now, poll_interval);
+        wake_at_ = saturating_add(now, scan_poll_interval);
     o.window.probe(p.heard_at, now, limits, send);
     return true;
 }
@@ -80351,14 +80486,14 @@ private:
         return result;
     }
 
-    template <class Share>
-    crdt::detail::dot_values<Share, replica_id> folded(
-        const crdt::detail::dot_values<Share, replica_id>& all, const auto& changed) {
+    template <class Counter>
+    crdt::detail::count_shares<Counter, replica_id> folded(
+        const crdt::detail::count_shares<Counter, replica_id>& all, const auto& changed) {
         const auto is_own = [this](const auto& e) { return e.at.replica == me_; };
         if (std::ranges::none_of(changed.entries(), is_own) ||
             next_.counter > causality::max_counter)
             return {};
-        Share sum;
+        crdt::detail::count_share<Counter> sum;
         std::vector<causality::dot<>> replaced;
         for (const auto& e : all.entries()) {
             if (!is_own(e) && !inherited_->contains(e.at.replica)) continue;
@@ -80369,7 +80504,7 @@ private:
             replaced.push_back(e.at);
         }
         if (replaced.size() < 2) return {};
-        crdt::detail::dot_values<Share, replica_id> result;
+        crdt::detail::count_shares<Counter, replica_id> result;
         result.insert(next_, std::move(sum));
         events_.insert(events_.end(), replaced.begin(), replaced.end());
         events_.push_back(next_);

@@ -28,6 +28,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -199,7 +200,7 @@ private:
     host_network& net_;
     timer_id alarm_;
     std::map<const group_commit*, timer_id> writes_;
-    std::map<trace::node_id, peer_state> peers_;
+    std::unordered_map<trace::node_id, peer_state> peers_;
     std::uint64_t streams_ = 0;
     bool must_start_again_ = false;
     // A program may end its host before the node does.
