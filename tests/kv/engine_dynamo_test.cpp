@@ -536,6 +536,7 @@ TEST_CASE("the last SET or DEL stays, whatever the clocks say", "[engine_dynamo]
 TEST_CASE(
     "the only node of a ring follows its commands from before a restart with an earlier clock",
     "[engine_dynamo]") {
+    constexpr auto start_time = 3s;
     const std::vector<words> changes{{"SET", "key", "7"},
                                      {"INCR", "key"},
                                      {"DEL", "key"},
@@ -545,7 +546,7 @@ TEST_CASE(
         INFO("seed " << seed);
         cluster one(seed, 1);
         rng random(seed, "commands");
-        one.world.run_for(3s);
+        one.world.run_for(start_time);
         one.is_new = false;
         std::optional<std::int64_t> value;
         for (int step = 0; step < 100; ++step) {
@@ -553,12 +554,13 @@ TEST_CASE(
                 // Small steps end between the timestamps of one key, or on one of them.
                 const std::array<std::chrono::milliseconds, 4> steps{10ms, 600ms, 1min, 240h};
                 one.world.crash(0);
-                one.world.step_clock(0, -steps[uniform_below(random, steps.size())]);
+                one.world.step_clock(0, -(start_time + steps[uniform_below(random, steps.size())]));
                 one.world.restart(0);
-                one.world.run_for(5ms);
+                one.world.run_for(start_time);
             }
             const words& change = changes[uniform_below(random, changes.size())];
             const std::string reply = one.reply_to(0, change);
+            CAPTURE(step, change[0], reply);
             const bool replaces = change[0] == "SET" || change[0] == "DEL";
             if (replaces) REQUIRE_FALSE(is_error(reply));
             if (change[0] == "SET") value = std::stoll(change[2]);

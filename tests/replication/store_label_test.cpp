@@ -341,6 +341,22 @@ TEST_CASE("the label does not make the only node believe a step of its clock", "
     CHECK(s.get("a", "kept") == "old");
 }
 
+TEST_CASE("the only node keeps its store after a start with a clock that is far behind",
+          "[store_label]") {
+    labelled_map s(with_short_grace, {"a"}, 1);
+    s.erase_key();
+    s.run(2 * short_grace);
+    for (const hours error : {-hours(24), hours(0)}) {
+        s.crash("a");
+        s.shift_clock("a", error);
+        s.start("a");
+        s.run(seconds(10));
+        CHECK(s.complaint("a").empty());
+        CHECK(s.get("a", "kept") == "old");
+        CHECK(s.get("a", "deleted") == "nothing");
+    }
+}
+
 TEST_CASE("a longer grace lets an outdated store in, with its deleted keys", "[store_label]") {
     labelled_map s;
     s.crash("c");

@@ -297,9 +297,10 @@ void command_runner::on_failure(step s, outcome result) {
     if (result == outcome::refused) {
         // The key is not any more what it was when it was read.
         if (++s.attempts >= most_attempts)
-            return fail(
-                s, "BUSY the key changes all the time, or its value would not fit into a message",
-                true);
+            return fail(s,
+                        "BUSY the key changes all the time, or was written before the clock was "
+                        "set back, or its value would not fit into a message",
+                        true);
         s.is_sure = false;
         s.seen.reset();
         return read(std::move(s));

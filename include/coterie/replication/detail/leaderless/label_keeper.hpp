@@ -250,7 +250,9 @@ inline void label_keeper::judge(const replica_facts& replica, steady_time now) {
     // A replica that has run without a majority goes on serving, and only `admits` fewer peers. One that was down must
     // ask all of them, because any may have served without it.
     store_standing next = store_standing::usable;
-    if (is_overdue_ && label_.repaired < label_.purgeable) {
+    // The only replica has made every deletion itself. Its repair looks older only if its clock has been set back.
+    const bool is_only_replica = replica.clock.is_alone() && reports_.empty();
+    if (is_overdue_ && label_.repaired < label_.purgeable && !is_only_replica) {
         next = store_standing::outdated;
     } else if (is_overdue_ && age_of(label_.served) > longest_absence_) {
         const bool has_all_reports =
