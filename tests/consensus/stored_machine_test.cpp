@@ -86,6 +86,17 @@ TEST_CASE("a transfer under writes takes the time of the state and the writes, a
     c.check_converges(seconds(2));
 }
 
+TEST_CASE("a follower takes rows in frames that fit a small max_snapshot_bytes") {
+    stored_cluster c(
+        1, {.raft = {.max_snapshot_bytes = 100'000, .kept_entries = 0, .max_catch_up_bytes = 0},
+            .snapshot_after_bytes = 100'000});
+    c.world.crash(c.late);
+    c.write(c.first, 500, 10'000, 1'000);
+    c.restart(c.late);
+    c.check_converges();
+    CHECK(c.status(c.late).snapshots_installed == 1);
+}
+
 TEST_CASE("a follower that was down briefly gets entries, not rows") {
     stored_cluster c(1, {.raft = {.kept_entries = 0}, .snapshot_after_bytes = 1'000});
     c.world.run_for(seconds(1));

@@ -101,7 +101,9 @@ bool disk_state::send_rows(R& r, outgoing& o, steady_time now, typename R::outpu
     };
     const bool wants_rows =
         !o.rows.is_finished() && o.window.next() == o.rows.end() && o.window.has_room(limits);
-    const std::size_t bytes = std::min(options.snapshot_part_bytes, scan_bytes);
+    // A follower refuses a frame above `max_snapshot_bytes`, and a frame may end with a large row.
+    const std::size_t most = std::clamp(options.max_snapshot_bytes / 64, slice_bytes, scan_bytes);
+    const std::size_t bytes = std::min(options.snapshot_part_bytes, most);
     state_store& store = store_of(r);
     if (wants_rows && o.prefetch != 0 && prefetched_ >= o.prefetch) {
         o.prefetch = 0;

@@ -47,8 +47,8 @@ private:
     descriptor file_{-1};
 #endif
     bool is_scanning_ = false;
-    std::int64_t run_begin_ =
-        0;  // The latest reads have followed each other from here to `run_end_`.
+    // The latest reads have followed each other through this part of the file.
+    std::int64_t run_begin_ = 0;
     std::int64_t run_end_ = 0;
 };
 
